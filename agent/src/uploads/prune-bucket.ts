@@ -11,7 +11,7 @@ import { abandonedMs, type RemoteSnapshot, remoteSnapshotsToPrune } from './plan
 
 const concurrentReads = 8;
 
-/** Deletes the snapshots that `uploaded` supersedes, and the remains of interrupted uploads. Returns the former. */
+/** Deletes the snapshots that `uploaded` supersedes and returns their names. Also aborts stale multipart uploads. */
 export async function pruneBucket(
   bucket: Bucket,
   cluster: string,

@@ -1,6 +1,6 @@
 /**
  * The uploader's files: `keys/s3.json` has the destination and the credentials, and `uploads.json` has the progress. A
- * damaged file counts as missing, because `apply` resends the former and the next snapshot replaces the latter.
+ * damaged file counts as missing, because `apply` resends the credentials and the next snapshot rewrites the progress.
  */
 import { join } from 'node:path';
 import { type UploadConfig, uploadConfigSchema, uploadStatusSchema } from '@etcd-agent/protocol';
