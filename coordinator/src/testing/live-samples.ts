@@ -1,0 +1,214 @@
+/** Sample documents for tests of the page and of `status --watch`. */
+import type {
+  LiveCluster,
+  LiveDocument,
+  LiveLink,
+  LiveNode,
+  TimelineEntry,
+} from '../cluster/live/document.js';
+
+const nowMs = Date.parse('2026-03-02T09:30:00.000Z');
+const ago = (seconds: number): string => new Date(nowMs - seconds * 1000).toISOString();
+const mebibyte = 1024 ** 2;
+const names = ['etcd1', 'etcd2', 'etcd3'];
+const ids = ['8e9e05c52164694d', '91bc3c398fb3c146', 'fd422379fda50e48'];
+const explain = (node: string) =>
+  ({
+    kind: 'next',
+    text: `coordinator explain ${node}   # shows the node's repair status and suggested actions`,
+  }) as const;
+
+function node(
+  index: number,
+  change: Partial<LiveNode> = {},
+  member: Partial<LiveNode['member']> = {},
+): LiveNode {
+  return {
+    name: names[index]!,
+    address: `10.0.0.1${index + 1}:2400`,
+    isRemoved: false,
+    member: {
+      id: ids[index]!,
+      role: 'voter',
+      isLeader: index === 0,
+      health: 'healthy',
+      version: '3.6.5',
+      ...member,
+    },
+    database: {
+      sizeBytes: (612 + index * 9) * mebibyte,
+      inUseBytes: 431 * mebibyte,
+      quotaBytes: 2048 * mebibyte,
+    },
+    agent: { connected: true, version: '0.2.0', state: 'active' },
+    activity: { kind: 'idle', text: 'nothing to repair' },
+    pendingRestart: null,
+    ...change,
+  };
+}
+
+function silentNode(index: number): LiveNode {
+  return node(
+    index,
+    {
+      database: null,
+      agent: { connected: false, version: null, state: `the agent on ${names[index]} is unreachable` },
+      activity: { kind: 'unknown', text: 'the agent is not responding' },
+    },
+    { health: 'unhealthy', version: '', isLeader: false },
+  );
+}
+
+function links(of: (from: string, to: string) => Partial<LiveLink> | false): LiveLink[] {
+  return names.flatMap((from) =>
+    names
+      .filter((to) => to !== from)
+      .map((to): LiveLink => ({ from, to, state: 'up', text: 'ok', ...of(from, to) })),
+  );
+}
+
+function event(
+  seconds: number,
+  on: string,
+  kind: TimelineEntry['kind'],
+  title: string,
+  text: string,
+): TimelineEntry {
+  return { id: `${on} ${seconds}`, at: ago(seconds), source: 'agent', nodes: [on], kind, title, text };
+}
+
+const history: readonly TimelineEntry[] = [
+  event(1_260, 'etcd2', 'done', 'snapshot', 'took and verified a snapshot at revision 48211907 (431 MiB)'),
+  { ...event(9_400, '', 'done', 'restart', 'by ann as root'), source: 'operator', nodes: names },
+  event(52_000, 'etcd3', 'done', 'defragment', 'defragmented the database from 1.4 GiB to 420 MiB'),
+  { ...event(260_000, '', 'done', 'bootstrap', 'by ann as root'), source: 'operator', nodes: names },
+];
+
+const certificate = (on: string, name: string, daysLeft: number) =>
+  ({ node: on, name, notAfter: ago(-daysLeft * 86_400 - 60), daysLeft, standing: 'good' }) as const;
+
+function sample(change: Partial<LiveCluster>): LiveDocument {
+  const cluster: LiveCluster = {
+    observedAt: ago(1),
+    name: 'production',
+    id: 'cdf818194e3a8c32',
+    verdict: 'ok',
+    headline: '3 of 3 voters healthy, tolerates 1 more failure',
+    quorum: { voters: 3, healthy: 3, needed: 2, tolerates: 1 },
+    problems: [],
+    advice: [],
+    runningCommand: null,
+    nodes: [node(0), node(1), node(2)],
+    links: links(() => false),
+    partition: [],
+    alarms: [],
+    backups: {
+      snapshots: { every: '1h', newest: { node: 'etcd2', ageMs: 1_260_000 }, overdue: false },
+      uploads: {
+        destination: 's3://backups/etcd',
+        newest: { node: 'etcd2', ageMs: 1_260_000 },
+        overdue: false,
+      },
+      state: { state: 'current', uploadedAt: ago(9_390) },
+    },
+    certificates: [
+      certificate('client', 'kube-apiserver', 212),
+      ...names.flatMap((on) => ['etcd', 'peer', 'agent'].map((name) => certificate(on, name, 361))),
+      ...['operator', 'coordinator'].map((name) => certificate('coordinator', name, 361)),
+      ...['etcd CA', 'peer CA', 'agent CA'].map((name) => certificate('coordinator', name, 3_646)),
+    ],
+    timeline: history,
+    ...change,
+  };
+  return { sentAt: ago(0), staleAfterMs: 15_000, cluster, error: null };
+}
+
+const degraded = {
+  verdict: 'degraded',
+  headline: 'degraded: 2 of 3 voters healthy, tolerates 0 more failures',
+  quorum: { voters: 3, healthy: 2, needed: 2, tolerates: 0 },
+} as const;
+const down = { state: 'down', text: 'etcd down 48s, agent unreachable 48s' } as const;
+const quorumLost = { kind: 'waiting', text: 'linearizable reads fail on all members' } as const;
+
+export const liveSamples = {
+  healthy: sample({}),
+  repairing: sample({
+    verdict: 'degraded',
+    headline: 'degraded: 2 of 2 voters healthy, tolerates 0 more failures; not voting: etcd3',
+    quorum: { voters: 2, healthy: 2, needed: 2, tolerates: 0 },
+    problems: ['etcd on etcd3: down for 9s according to all peers; check etcd3'],
+    advice: [explain('etcd3')],
+    nodes: [
+      node(0),
+      node(1),
+      node(
+        2,
+        {
+          database: null,
+          activity: {
+            kind: 'repairing',
+            rule: 'rejoinDataGone',
+            stage: 'join',
+            forMs: 6_000,
+            text: `join ${ids[2]} -> 1408afb048a27fe7 for 6s`,
+          },
+        },
+        { id: '1408afb048a27fe7', role: 'learner', health: 'unstarted', version: '' },
+      ),
+    ],
+    links: links((_, to) => to === 'etcd3' && { state: 'partial', text: 'etcd down 9s' }),
+    timeline: [
+      event(4, 'etcd3', 'done', 'resumeRepair', 'added the member as learner 1408afb048a27fe7'),
+      event(5, 'etcd3', 'done', 'resumeRepair', `removed member ${ids[2]}`),
+      event(7, 'etcd3', 'decided', 'rejoinDataGone', 'the data directory /var/lib/etcd is empty'),
+      ...history,
+    ],
+  }),
+  partition: sample({
+    ...degraded,
+    problems: [
+      'etcd on etcd1: down for 48s according to etcd3, but etcd2 reports it as healthy; check the network between etcd3 and etcd1',
+      'etcd on etcd3: down for 48s according to all peers; check etcd3',
+    ],
+    advice: [explain('etcd3')],
+    nodes: [node(0), node(1), node(2, { activity: quorumLost }, { health: 'unhealthy' })],
+    links: links((from, to) => [from, to].includes('etcd3') && down),
+    partition: [['etcd1', 'etcd2'], ['etcd3']],
+    timeline: [
+      event(40, 'etcd1', 'waiting', 'hostSilent', 'the agent and etcd on etcd3 are unreachable'),
+      ...history,
+    ],
+  }),
+  noQuorum: sample({
+    verdict: 'noQuorum',
+    headline: 'NO QUORUM: 0 of 3 voters healthy, 2 needed',
+    quorum: { voters: 3, healthy: 0, needed: 2, tolerates: 0 },
+    problems: [
+      'etcd1: the cluster has no quorum',
+      'etcd on etcd2: down for 48s according to etcd1 (no other agent is responding)',
+      'etcd on etcd3: down for 48s according to etcd1 (no other agent is responding)',
+    ],
+    advice: [
+      { kind: 'next', text: 'on etcd2: systemctl status etcd-agent\non etcd3: systemctl status etcd-agent' },
+      { kind: 'next', text: 'start the hosts that are down' },
+      { kind: 'next', text: 'coordinator recover   # only if their data is lost' },
+      explain('etcd1'),
+    ],
+    nodes: [
+      node(0, { activity: quorumLost }, { health: 'unhealthy', isLeader: false }),
+      silentNode(1),
+      silentNode(2),
+    ],
+    links: links((from) => (from === 'etcd1' ? down : { state: 'unknown', text: '' })),
+    timeline: [event(38, 'etcd1', 'waiting', 'quorumLost', quorumLost.text), ...history],
+  }),
+  stale: {
+    ...sample({ observedAt: ago(95) }),
+    error: {
+      what: 'there is no cluster in /var/lib/etcd-coordinator',
+      next: ['coordinator state import FILE'],
+    },
+  },
+  starting: { ...sample({}), cluster: null },
+} as const satisfies Record<string, LiveDocument>;
