@@ -24,6 +24,10 @@ export default {
       entry: ['src/main.ts!', 'src/help.ts!'],
       project: ['src/**/*.ts!', '!src/**/{testing,testdata,real-etcd}/**!', '!src/**/*.test.ts!'],
     },
+    page: {
+      entry: ['src/main.tsx!'],
+      project: ['src/**/*.{ts,tsx}!', '!src/**/*.test.ts!'],
+    },
     'packages/*': {
       project: ['src/**/*.ts!', '!src/**/{testing,testdata,real-etcd}/**!', '!src/**/*.test.ts!'],
     },
@@ -35,6 +39,7 @@ export default {
         'bench/*.ts',
         'hosts/bench/*.ts',
         'selinux/main.ts',
+        'worlds/browser/{install,screenshot}.ts',
         'worlds/careless/main.ts',
         'worlds/{kubernetes,legacy,s3,userland}/install.ts',
       ],

@@ -167,6 +167,7 @@ function copySources(to) {
     'agent',
     'coordinator',
     'packages',
+    'page',
   ]) {
     cpSync(join(root, name), join(to, name), {
       recursive: true,

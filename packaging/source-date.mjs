@@ -8,6 +8,7 @@ const sources = [
   'coordinator',
   'packages',
   'packaging',
+  'page',
   'scripts/package.mjs',
   'scripts/setup/esbuild.mjs',
   'CHANGELOG.md',

@@ -26,6 +26,10 @@ await runScript(async () => {
     await prepare();
     await runInTerminal(process.execPath, ['test/dist/worlds/s3/install.js']);
   }
+  if (chosen.length === 0 || chosen.some((word) => word.includes('page'))) {
+    await prepare();
+    await runInTerminal(process.execPath, ['test/dist/worlds/browser/install.js']);
+  }
   if (chosen.length > 0) return runChosen(chosen);
   return runWhole({
     run: 'all',

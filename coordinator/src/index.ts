@@ -9,5 +9,9 @@ export const offlineCommands = () => import('./cli/commands/offline-commands.js'
 /** Lazily loads the code for rolling changes. Used by the simulation tests. */
 export const rolling = () => import('./operations/rolling/core.js');
 
+/** Lazily loads sample documents, for tests of the page without a cluster. */
+export const liveSamples = async () => (await import('./testing/live-samples.js')).liveSamples;
+
 export { silentContext } from './base/context.js';
+export type * from './cluster/live/document.js';
 export type * from './operations/rolling/core.js';

@@ -35,6 +35,14 @@ export async function openPackages(archives) {
   const log = writeLog('apt-update', update.output);
 
   return {
+    /** Names the packages, among these and their dependencies, that are not installed on this machine. */
+    async missing(packages) {
+      const installed = ['-o', 'Dir::State::status=/var/lib/dpkg/status'];
+      const args = ['--simulate', '--no-install-recommends', ...installed, 'install', ...packages];
+      const plan = await capture('apt-get', args, { env });
+      if (plan.code !== 0) throw notAvailable(suites, packages, update.output, plan.output, log);
+      return [...plan.output.matchAll(/^Inst (\S+) \(/gm)].map(([, name]) => name);
+    },
     async unpack(suite, packages) {
       const folder = mkdtempSync(join(home, `${suite}-`));
       const requests = packages.map((name) => `${name}/${suite}`);

@@ -27,12 +27,13 @@ export async function bundleProgram(program, target) {
   const age = await bundleEntry(program, 'age', target, {
     entryPoints: [createRequire(join(root, 'packages', 'offsite', 'package.json')).resolve('age-encryption')],
   });
-  const libraries = librariesOf([main, age].flatMap(({ metafile }) => Object.keys(metafile.inputs)));
+  const page = program === 'coordinator' ? await bundlePage() : [];
+  const libraries = librariesOf([main, age, ...page].flatMap(({ metafile }) => Object.keys(metafile.inputs)));
   // All that is in it is in main.cjs, too.
   const help = existsSync(join(root, program, 'dist', 'help.js'))
     ? [await bundleEntry(program, 'help', target, { minify: true, plugins: [withoutCommands] })]
     : [];
-  const files = [...help, age, main].map(({ path, contents }) => ({ path, contents }));
+  const files = [...page, ...help, age, main].map(({ path, contents }) => ({ path, contents }));
   return { files: [...protoFiles(libraries), ...files], libraries };
 }
 
@@ -76,6 +77,34 @@ async function bundleEntry(program, entry, target, more = {}) {
   });
   const [{ contents }] = result.outputFiles;
   return { path, contents, metafile: result.metafile };
+}
+
+/** The page of `coordinator ui`. Its files are separate, so that other commands do not read them at startup. */
+async function bundlePage() {
+  const source = (...path) => [join(root, 'page', ...path)];
+  const forBrowsers = {
+    platform: 'browser',
+    format: 'iife',
+    minify: true,
+    define: {},
+    banner: {},
+    loader: { '.html': 'copy', '.svg': 'copy' },
+  };
+  const browsers = ['chrome111', 'firefox115', 'safari16.4'];
+  const entries = {
+    'page.js': source('dist', 'main.js'),
+    'page.css': source('static', 'page.css'),
+    'index.html': source('static', 'index.html'),
+    'icon.svg': source('static', 'icon.svg'),
+  };
+  return Promise.all(
+    Object.entries(entries).map(async ([name, entryPoints]) => {
+      const path = join('bundle', name);
+      const outfile = join(root, 'coordinator', path);
+      const made = await bundleEntry('coordinator', name, browsers, { ...forBrowsers, entryPoints, outfile });
+      return { ...made, path };
+    }),
+  );
 }
 
 /** Few commands encrypt, so the age library is a separate file that the others do not read at startup. */

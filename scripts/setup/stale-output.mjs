@@ -21,11 +21,12 @@ function reconcileProject(project) {
   const output = join(project, outDir);
   for (const file of filesBelow(output)) {
     const name = relative(output, file);
-    if (emitted.test(name) && !existsSync(join(source, name.replace(emitted, '.ts')))) rmSync(file);
+    const hasSource = ['.ts', '.tsx'].some((end) => existsSync(join(source, name.replace(emitted, end))));
+    if (emitted.test(name) && !hasSource) rmSync(file);
   }
   const lacking = filesBelow(source, output).some((file) => {
-    if (!file.endsWith('.ts') || file.endsWith('.d.ts')) return false;
-    return !existsSync(join(output, relative(source, file).replace(/\.ts$/, '.js')));
+    if (!/\.tsx?$/.test(file) || file.endsWith('.d.ts')) return false;
+    return !existsSync(join(output, relative(source, file).replace(/\.tsx?$/, '.js')));
   });
   if (!lacking) return;
   for (const folder of [project, output]) rmSync(join(folder, 'tsconfig.tsbuildinfo'), { force: true });
