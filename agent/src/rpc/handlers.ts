@@ -52,7 +52,7 @@ const answers: Handlers<AgentMethods, CallContext> = {
     };
   },
 
-  'agent.level': async () => ({ level: 6 }),
+  'agent.level': async () => ({ level: 7 }),
 
   async 'peer.whoami'(_params, { self, caller }) {
     return { node: self.node, sourceAddress: caller.channel.remoteAddress };

@@ -47,6 +47,7 @@ export { ForeignClient, type ForeignTransport } from './foreign-client.js';
 export type { ForeignRole, ForeignUser, RangePage, RangeQuery } from './foreign-messages.js';
 export { harmfulSettings, isOptionEnabled, typicalValueBytes } from './harmful-settings.js';
 export { hashAt } from './hash-at.js';
+export { countVoters, type Verdict, type VoterCounts, verdictOf } from './health.js';
 export type { ClusterId, MemberId } from './ids.js';
 export {
   bootstrapMemberId,

@@ -23,7 +23,7 @@ export {
   logBytesMax,
 } from './methods.js';
 export { Fault, faultCodes, LinkError } from './rpc/faults.js';
-export { agentPortDefault, closeCodes, limits, linkPaths, subprotocols } from './rpc/limits.js';
+export { agentPortDefault, closeCodes, limits, linkPaths, metricsPaths, subprotocols } from './rpc/limits.js';
 export {
   type Handlers,
   type MethodTable,
@@ -86,6 +86,7 @@ export {
   weekdays,
 } from './schemas/maintenance-policy.js';
 export { etcdSettingsSchema, type MemberSpec, memberSpecSchema } from './schemas/member-spec.js';
+export { needsPerson } from './schemas/needs-person.js';
 export type {
   DataDirView,
   EtcdView,

@@ -15,6 +15,7 @@ import { askAgents } from './ask-agents.js';
  * - Level 4 adds DNS names as addresses, a separate WAL directory, cipher suites and SELinux labels.
  * - Level 5 adds the adoption of existing clusters, plaintext URLs and password login.
  * - Level 6 adds snapshot uploads and automatic maintenance.
+ * - Level 7 adds metrics and the webhook.
  */
 export async function agentLevel(link: NodeLink): Promise<number> {
   const reported = await ignoreUnknownMethod(link.call('agent.level', {}));

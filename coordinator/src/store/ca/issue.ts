@@ -39,6 +39,26 @@ export function issueCoordinator(
   return issueLink({ authority, publicKey, now, CN, hosts: [], uris, usages: ['signing', 'client auth'] });
 }
 
+/** Issues a certificate that can read the agents' metrics. */
+export function issueMonitorIdentity(
+  authority: SigningAuthority,
+  cluster: string,
+  name: string,
+  publicKey: string,
+  now: Date,
+): Promise<string> {
+  const uris = [identityUri({ cluster, role: 'monitor', name })];
+  return issueLink({
+    authority,
+    publicKey,
+    now,
+    CN: name,
+    hosts: [],
+    uris,
+    usages: ['signing', 'client auth'],
+  });
+}
+
 interface Issue extends Omit<IssueInput, 'publicKey'>, Pick<ExternalSigningRequest, 'omittedHosts'> {
   readonly authority: SigningAuthority;
   /** A label that identifies the CSR to operators and external signers. The built-in CA ignores it. */

@@ -5,7 +5,7 @@
 import * as z from 'zod';
 
 /** The valid roles in certificates issued by the agent CA. */
-export const identityRoles = ['coordinator', 'agent'] as const;
+export const identityRoles = ['coordinator', 'agent', 'monitor'] as const;
 type IdentityRole = (typeof identityRoles)[number];
 
 /**
@@ -14,7 +14,13 @@ type IdentityRole = (typeof identityRoles)[number];
  */
 export type CallerRole = 'coordinator' | 'peer';
 
-/** The identity encoded in an agent or coordinator certificate. */
+const callerRoles: Readonly<Record<IdentityRole, CallerRole | undefined>> = {
+  coordinator: 'coordinator',
+  agent: 'peer',
+  monitor: undefined,
+};
+
+/** The identity encoded in a certificate from the agent CA. */
 export interface Identity {
   readonly cluster: string;
   readonly role: IdentityRole;
@@ -57,10 +63,10 @@ export function identityOf(uris: readonly string[]): Identity | undefined {
   return known === undefined ? undefined : { cluster, role: known, name };
 }
 
-/** Returns the caller's role in `cluster`, or undefined if the certificate grants none. */
+/** Returns the caller's role in `cluster`, or undefined if the certificate grants none. A monitor may call nothing. */
 export function callerRole(identity: Identity | undefined, cluster: string): CallerRole | undefined {
   if (identity === undefined || identity.cluster !== cluster) return undefined;
-  return identity.role === 'coordinator' ? 'coordinator' : 'peer';
+  return callerRoles[identity.role];
 }
 
 /**

@@ -61,4 +61,7 @@ export const subprotocols = {
 /** URL paths of the agent listener's two endpoints. */
 export const linkPaths = { link: '/link', enrolment: '/enrolment' } as const;
 
+/** URL paths of the Prometheus metrics, which only a `monitor` certificate can read. */
+export const metricsPaths = { agent: '/metrics', etcd: '/metrics/etcd' } as const;
+
 export const agentPortDefault = 2400;

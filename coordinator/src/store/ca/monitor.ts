@@ -1,0 +1,120 @@
+/**
+ * Issues and tracks monitor certificates, which allow reading the agents' metrics and nothing else. Their private keys
+ * are never stored. A revoked serial number goes into the client revocation list, which every agent already receives.
+ */
+import {
+  generateKey,
+  isDueForRenewal,
+  isIssuedBy,
+  PkiError,
+  readCertificate,
+  serialsOf,
+  splitCertificates,
+  verifyChain,
+} from '@etcd-agent/pki';
+import { nameSchema, pemSchema } from '@etcd-agent/protocol';
+import * as z from 'zod';
+import type { StateDir } from '../state/state-dir.js';
+import { linkKey, publicKeyOf } from './authority.js';
+import { type CertificateRow, clientNode, rowOf } from './certificate-row.js';
+import { issueMonitorIdentity } from './issue.js';
+import { readLedger } from './ledger.js';
+import { readAuthority } from './signing-authority.js';
+
+export const defaultMonitorName = 'prometheus';
+
+const file = ['ca', 'monitors.json'] as const;
+
+/** Oldest first. */
+const recordSchema = z.strictObject({
+  certificates: z.array(
+    z.strictObject({ name: nameSchema, certificate: pemSchema, issuedAt: z.iso.datetime() }),
+  ),
+});
+
+export interface MonitorCredentials {
+  readonly certificate: string;
+  readonly key: string;
+  /** The CA bundle that verifies the agents. */
+  readonly authority: string;
+  readonly serial: string;
+  readonly notAfter: Date;
+}
+
+/** Issues a certificate for a new key, and records it so that it can be revoked. The caller must hold the state lock. */
+export async function issueMonitor(
+  state: StateDir,
+  cluster: string,
+  name: string,
+  now: Date,
+): Promise<MonitorCredentials> {
+  const [authority, key] = await Promise.all([readAuthority(state, 'agent', now), generateKey(linkKey)]);
+  const certificate = await issueMonitorIdentity(authority, cluster, name, await publicKeyOf(key), now);
+  const certificates = [...(await readRecord(state)), { name, certificate, issuedAt: now.toISOString() }];
+  await state.writeJson({ certificates }, ...file);
+  const { serial, notAfter } = readCertificate(certificate);
+  return { certificate, key, authority: authority.trusted, serial, notAfter };
+}
+
+/** Returns the CA bundle that verifies the agents. */
+export async function monitorAuthority(state: StateDir): Promise<string> {
+  return (await readAuthority(state, 'agent', new Date())).trusted;
+}
+
+/** Returns true if this state directory issued `pem` with the current agent CA, and it is neither revoked nor due. */
+export async function isMonitorUsable(state: StateDir, pem: string, now: Date): Promise<boolean> {
+  const found = (await readMonitors(state, now)).find(({ certificate }) => isSame(certificate, pem));
+  return (
+    found?.isAccepted === true &&
+    !found.isOnPreviousCa &&
+    !isDueForRenewal(readCertificate(found.certificate), now)
+  );
+}
+
+/** Lists all monitor certificates. `label` is the name that `certs list` shows and `certs revoke` accepts. */
+export async function readMonitors(state: StateDir, now: Date) {
+  const all = await readRecord(state);
+  if (all.length === 0) return [];
+  const { revoked } = await readLedger(state);
+  const authority = (await state.text('ca', 'agent-ca.pem')) ?? '';
+  return all.map((issued) => {
+    const serial = serialsOf(issued.certificate)[0]!;
+    const verdict = verifyChain({ leaf: issued.certificate, authority, now, usage: 'client auth' });
+    const isRevoked = revoked.etcd.includes(serial);
+    const isTrusted = verdict.ok || verdict.kind !== 'foreign';
+    return {
+      ...issued,
+      // Application names cannot contain a slash, so the two kinds of name never collide.
+      label: `monitor/${issued.name}`,
+      serial,
+      isRevoked,
+      isReplaced: all.findLast(({ name }) => name === issued.name) !== issued,
+      isTrusted,
+      isOnPreviousCa: !isIssuedBy(issued.certificate, splitCertificates(authority)[0] ?? ''),
+      isAccepted: verdict.ok && !isRevoked,
+    };
+  });
+}
+
+/** Returns the certificates to check for expiry. A replaced certificate is included while the agents accept it. */
+export async function monitorRows(state: StateDir, now: Date): Promise<CertificateRow[]> {
+  return (await readMonitors(state, now)).flatMap((each): CertificateRow[] => {
+    if (each.isRevoked) return [];
+    const row = { ...rowOf(clientNode, each.label, each.certificate), monitor: each.name };
+    if (!each.isReplaced) return [each.isTrusted ? row : { ...row, isUntrusted: true }];
+    return each.isAccepted ? [{ ...row, name: `${each.label} (replaced)`, replacedSerial: each.serial }] : [];
+  });
+}
+
+async function readRecord(state: StateDir) {
+  return (await state.json(recordSchema, ...file))?.certificates ?? [];
+}
+
+function isSame(recorded: string, pem: string): boolean {
+  try {
+    return readCertificate(recorded).fingerprint256 === readCertificate(pem).fingerprint256;
+  } catch (error) {
+    if (error instanceof PkiError) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,73 @@
+/** The definition of cluster health. `coordinator status`, the status page and the agents' metrics all use it. */
+import { quorum, tolerates } from './quorum.js';
+
+/** The names match the coordinator's exit statuses. */
+export type Verdict = 'ok' | 'degraded' | 'noQuorum' | 'unreachable' | 'identity' | 'failed';
+
+export interface VoterCounts {
+  readonly voters: number;
+  readonly healthy: number;
+  /** The number of additional failures the cluster can tolerate in its current state. */
+  readonly tolerates: number;
+}
+
+/**
+ * Returns the total number of voting members and how many are healthy. If the member list is unavailable, the total
+ * defaults to `nodes`.
+ */
+export function countVoters(
+  nodes: number,
+  members: readonly { readonly role: string; readonly health: string }[],
+): VoterCounts {
+  const voters = members.filter(({ role }) => role !== 'learner');
+  const count = voters.length === 0 ? nodes : voters.length;
+  const healthy = voters.filter(({ health }) => health === 'healthy').length;
+  const now = Math.max(0, healthy - quorum(count));
+  return { voters: count, healthy, tolerates: Math.min(now, tolerates(count)) };
+}
+
+export interface VerdictInputs {
+  readonly bootstrapped: boolean;
+  /**
+   * Whether the state directory is out of date. If so, connection failures may be due to old addresses or certificates
+   * rather than quorum loss.
+   */
+  readonly isStale?: boolean;
+  /** Whether an adoption has taken only some nodes. The health of the other members is then unknown. */
+  readonly isTaking?: boolean;
+  readonly writesFail?: boolean;
+  /** True if a restore changed the authentication settings and the operator has not yet confirmed the change. */
+  readonly authChanged?: boolean;
+  readonly tlsHidesQuorum?: boolean;
+  /** Whether a TLS failure or CA mismatch requires operator action. */
+  readonly trustDiffers?: boolean;
+  readonly snapshotsOverdue?: boolean;
+  readonly counts: VoterCounts;
+  /** Whether at least one etcd endpoint or agent responded. */
+  readonly anyAnswers: boolean;
+  /** True if all agents are reachable, not counting those on removed nodes. */
+  readonly allAgents: boolean;
+  /** The number of nodes that are expected to be voting members but are not. */
+  readonly missing: number;
+  readonly alarms: readonly { readonly type: string }[];
+  /** True if a certificate has expired or urgently needs renewal. Also true if a compromised CA may still be trusted. */
+  readonly certificateEnds: boolean;
+}
+
+/**
+ * Summarizes the cluster's health. An active alarm blocks writes, so it makes the cluster
+ * degraded even if all members are healthy.
+ */
+export function verdictOf(inputs: VerdictInputs): Verdict {
+  const { bootstrapped, counts, anyAnswers, allAgents, missing, alarms, certificateEnds } = inputs;
+  const { voters, healthy } = counts;
+  if (inputs.isStale === true || inputs.isTaking === true) return 'degraded';
+  if (!bootstrapped) return 'failed';
+  const isWhole =
+    missing === 0 && allAgents && alarms.length === 0 && !certificateEnds && !inputs.snapshotsOverdue;
+  if (healthy === voters)
+    return isWhole && !inputs.writesFail && !inputs.authChanged && !inputs.trustDiffers ? 'ok' : 'degraded';
+  if (healthy >= quorum(voters)) return 'degraded';
+  if (inputs.tlsHidesQuorum === true) return 'identity';
+  return anyAnswers ? 'noQuorum' : 'unreachable';
+}
