@@ -9,6 +9,12 @@ export const offlineCommands = () => import('./cli/commands/offline-commands.js'
 /** Lazily loads the code for rolling changes. Used by the simulation tests. */
 export const rolling = () => import('./operations/rolling/core.js');
 
+/** Lazily loads the server of `coordinator ui`, for tests of the page without a cluster. */
+export const uiServer = async () => ({
+  ...(await import('./cli/ui/server.js')),
+  ...(await import('./cli/ui/assets.js')),
+});
+
 /** Lazily loads sample documents, for tests of the page without a cluster. */
 export const liveSamples = async () => (await import('./testing/live-samples.js')).liveSamples;
 

@@ -129,7 +129,11 @@ const degraded = {
   quorum: { voters: 3, healthy: 2, needed: 2, tolerates: 0 },
 } as const;
 const down = { state: 'down', text: 'etcd down 48s, agent unreachable 48s' } as const;
-const quorumLost = { kind: 'waiting', text: 'linearizable reads fail on all members' } as const;
+const quorumLost = {
+  kind: 'waiting',
+  needsPerson: true,
+  text: 'linearizable reads fail on all members',
+} as const;
 
 export const liveSamples = {
   healthy: sample({}),

@@ -126,6 +126,7 @@ export const commandsUsingState = [
   'support-bundle',
   'token',
   'topology',
+  'ui',
   'upgrade',
 ] as const;
 

@@ -21,6 +21,7 @@ import { hostRefusals } from './refusals/hosts.js';
 import { inspectRefusals } from './refusals/inspect.js';
 import { keyRefusals } from './refusals/keys.js';
 import { linkRefusals } from './refusals/link.js';
+import { liveRefusals } from './refusals/live.js';
 import { memberRefusals } from './refusals/members.js';
 import { migrateRefusals } from './refusals/migrate.js';
 import { playgroundRefusals } from './refusals/playground.js';
@@ -51,6 +52,7 @@ export const refusals = {
   ...inspectRefusals,
   ...keyRefusals,
   ...linkRefusals,
+  ...liveRefusals,
   ...memberRefusals,
   ...migrateRefusals,
   ...playgroundRefusals,

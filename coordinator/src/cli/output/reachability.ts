@@ -23,7 +23,7 @@ export function reachabilityTable(
   );
 }
 
-function cellText(row: Reachability): string {
+export function cellText(row: Reachability): string {
   const etcd = etcdText(row);
   const agent = row.agent === 'silent' ? `agent unreachable ${ageText(row.agentForMs)}` : '';
   if (row.etcd === 'unknown' && agent !== '') return agent;

@@ -66,36 +66,13 @@ export function statusDocument(status: ClusterStatus) {
 }
 
 export function statusPage(status: ClusterStatus): string {
-  if (status.stale !== undefined && !status.trust.stateOutdated) return stalePage(status, status.stale);
-  const { record, verdict, quorum, alarms, members, agents, advice, reachability, certificates } = status;
+  if (status.stale !== undefined && !status.trust.stateOutdated) return stalePage(status);
+  const { record, alarms, members, agents, reachability, certificates } = status;
   const id = record === undefined ? '' : ` (${record.clusterId})`;
   const names = agents.map(({ name }) => name);
-  const wanted = names.filter((name) => record?.unwanted.includes(name) !== true);
-  const missing = status.withoutVoter.length === 0 ? '' : `; not voting: ${status.withoutVoter.join(', ')}`;
-  const late = status.snapshots.overdue ? 'scheduled snapshots' : 'snapshot uploads';
-  const overdue = isBackupOverdue(status) ? `; ${late} are overdue` : '';
   return [
-    record?.adoption?.stage === 'taking'
-      ? `Cluster ${status.name}${id}: partly adopted: ${record.adoption.taken.length} of ${names.length} nodes taken; healing is off`
-      : `Cluster ${status.name}${id}: ${verdictText(verdict, quorum, alarms)}${missing}${overdue}`,
-    ...section(
-      record?.adoption?.stage === 'taken' ? ['all nodes are taken; the adoption can still be undone'] : [],
-    ),
-    ...(record?.underWay === undefined ? [] : ['', underWayText(record.underWay, isUndoing(record))]),
-    ...section([
-      ...(status.unfinished === undefined || record?.underWay !== undefined
-        ? []
-        : [`unfinished change: ${status.unfinished.action}`]),
-      ...status.failedWrites.map(({ node, reason }) => `${node}: writes fail: ${reason}`),
-      ...(status.authDrift?.changes ?? []),
-      ...trustLines(status.trust),
-      ...pauseLines(status.healing),
-      ...advice
-        // Skip the advice about paused healing. `pauseLines` already shows why healing is paused and when the pause
-        // expires.
-        .filter(({ situation }) => situation !== 'notPaused')
-        .map(({ nodes, cause }) => `${nodes.join(', ')}: ${cause}`),
-    ]),
+    `Cluster ${status.name}${id}: ${statusHeadline(status)}`,
+    ...leadingSections(status).flatMap(section),
     ...section(alarms.length === 0 ? [] : [alarmTable(alarms)]),
     ...section(members.length === 0 ? [] : [memberTable(members)]),
     '',
@@ -115,10 +92,7 @@ export function statusPage(status: ClusterStatus): string {
     ...section(
       reachability.length === 0
         ? []
-        : [
-            reachabilityTable(names, reachability),
-            ...reachabilityProblems(wanted, reachability).map((line) => `  ${line}`),
-          ],
+        : [reachabilityTable(names, reachability), ...networkLines(status).map((line) => `  ${line}`)],
     ),
     ...section(
       record === undefined || record.unwanted.length === 0
@@ -137,6 +111,68 @@ export function statusPage(status: ClusterStatus): string {
     ...rotationLines(status.rotation),
     ...section(hardeningLines(status.hardening)),
   ].join('\n');
+}
+
+/** Returns the first line of the page, without the cluster's name. */
+export function statusHeadline(status: ClusterStatus): string {
+  const { record, verdict, quorum, alarms, agents, stale } = status;
+  if (stale !== undefined && !status.trust.stateOutdated)
+    return `this state directory is stale: it has configuration generation ${stale.generation}, but the agents have ${stale.agentGeneration}`;
+  if (record?.adoption?.stage === 'taking')
+    return `partly adopted: ${record.adoption.taken.length} of ${agents.length} nodes taken; healing is off`;
+  const missing = status.withoutVoter.length === 0 ? '' : `; not voting: ${status.withoutVoter.join(', ')}`;
+  const late = status.snapshots.overdue ? 'scheduled snapshots' : 'snapshot uploads';
+  const overdue = isBackupOverdue(status) ? `; ${late} are overdue` : '';
+  return `${verdictText(verdict, quorum, alarms)}${missing}${overdue}`;
+}
+
+/** Returns the findings on the page as separate sentences, for views that have their own tables. */
+export function statusProblems(status: ClusterStatus): readonly string[] {
+  if (status.stale !== undefined && !status.trust.stateOutdated) return [refusals.stateStale().cause];
+  const { record, agents, snapshots, uploads } = status;
+  return [
+    ...leadingSections(status).flat(),
+    ...agents
+      .filter(({ name, connected }) => !connected && record?.unwanted.includes(name) !== true)
+      .map(({ name, state }) => (state.includes(name) ? state : `${name}: ${state}`)),
+    ...versionLines(status),
+    ...restartLines(agents),
+    ...status.rewrittenFiles.map(({ node, path }) => `${node}: another program changed ${path}`),
+    ...networkLines(status),
+    ...snapshots.failures.map(({ node, message }) => `${node}: no snapshot: ${message}`),
+    ...uploadLines(uploads, true)
+      .slice(1)
+      .map((line) => `uploads: ${line.trim()}`),
+    ...certificateWarnings(status.certificates),
+    ...rotationLines(status.rotation),
+  ];
+}
+
+function leadingSections(status: ClusterStatus): readonly (readonly string[])[] {
+  const { record, advice } = status;
+  return [
+    record?.adoption?.stage === 'taken' ? ['all nodes are taken; the adoption can still be undone'] : [],
+    record?.underWay === undefined ? [] : [underWayText(record.underWay, isUndoing(record))],
+    [
+      ...(status.unfinished === undefined || record?.underWay !== undefined
+        ? []
+        : [`unfinished change: ${status.unfinished.action}`]),
+      ...status.failedWrites.map(({ node, reason }) => `${node}: writes fail: ${reason}`),
+      ...(status.authDrift?.changes ?? []),
+      ...trustLines(status.trust),
+      ...pauseLines(status.healing),
+      ...advice
+        // Skip the advice about paused healing. `pauseLines` already shows why healing is paused and when the pause
+        // expires.
+        .filter(({ situation }) => situation !== 'notPaused')
+        .map(({ nodes, cause }) => `${nodes.join(', ')}: ${cause}`),
+    ],
+  ];
+}
+
+function networkLines({ agents, record, reachability }: ClusterStatus): readonly string[] {
+  const wanted = agents.map(({ name }) => name).filter((name) => record?.unwanted.includes(name) !== true);
+  return reachabilityProblems(wanted, reachability);
 }
 
 /** Returns the suggested next steps. `agentNotes` explains why agents were unreachable. */
@@ -211,12 +247,12 @@ function uploadAdvice({ snapshots, uploads }: ClusterStatus): readonly string[] 
   return failures.length > 0 || (overdue && !snapshots.overdue) ? [refusals.uploadNow().next] : [];
 }
 
-function stalePage({ name, members }: ClusterStatus, stale: NonNullable<ClusterStatus['stale']>): string {
+function stalePage(status: ClusterStatus): string {
   return [
-    `Cluster ${name}: this state directory is stale: it has configuration generation ${stale.generation}, but the agents have ${stale.agentGeneration}`,
+    `Cluster ${status.name}: ${statusHeadline(status)}`,
     refusals.stateStale().cause,
     '',
-    memberTable(members),
+    memberTable(status.members),
   ].join('\n');
 }
 

@@ -4,6 +4,7 @@ import {
   command,
   context,
   duration,
+  outputFormat,
   program,
   runAndRenew,
   runCommand,
@@ -66,9 +67,17 @@ export function clusterCommands(): void {
     runCommand(async () => (await import('../commands/topology.js')).topology(await context())),
   );
   applyCommand();
-  command(program, 'status', 'show cluster health, members, agents and certificates').action(() =>
-    runCommand(async () => (await import('../commands/status.js')).status(await context())),
-  );
+  command(program, 'status', 'show cluster health, members, agents and certificates')
+    .option('-w, --watch', 'keep the status current until interrupted; in a pipe, print only changes')
+    .action(({ watch }: { watch?: boolean }) =>
+      watch === true
+        ? runCommand(
+            async () =>
+              (await import('../commands/status-watch.js')).watchStatus(await context(), outputFormat()),
+            'own',
+          )
+        : runCommand(async () => (await import('../commands/status.js')).status(await context())),
+    );
   command(program, 'health', 'check every endpoint, like etcdctl endpoint health').action(() =>
     runCommand(async () => (await import('../commands/members.js')).health(await context())),
   );

@@ -18,6 +18,7 @@ import { recoveryCommands } from './recovery-commands.js';
 import { restoreCommands } from './restore-commands.js';
 import { snapshotCommands } from './snapshot-commands.js';
 import { stateCommands } from './state-commands.js';
+import { uiCommands } from './ui-commands.js';
 
 clusterCommands();
 etcdCommands();
@@ -35,6 +36,7 @@ stateCommands();
 backupCommands();
 auditCommands();
 adoptCommands();
+uiCommands();
 playgroundCommands();
 arrangeHelp(program);
 

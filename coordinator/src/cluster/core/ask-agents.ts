@@ -48,7 +48,7 @@ export async function reachAgents(
 ): Promise<Reached> {
   const { state, topology } = cluster;
   const credentials = await credentialsOf(cluster);
-  return reachAll(nodeAddresses, {
+  return (cluster.session?.reachAll ?? reachAll)(nodeAddresses, {
     state,
     cluster: topology.name,
     credentials,

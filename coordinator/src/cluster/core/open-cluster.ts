@@ -5,16 +5,32 @@ import { type ClusterRecord, clusterRecordSchema } from '../../store/state/recor
 import { StateDir } from '../../store/state/state-dir.js';
 import { type NodeAddress, nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { parseTopology, type Topology } from '../../store/topology/read.js';
+import type { reachAll } from '../link/connect.js';
+import type { ConnectMember } from './probe-members.js';
 
 export interface Cluster {
   readonly state: StateDir;
   readonly topology: Topology;
   readonly nodeAddresses: readonly NodeAddress[];
+  /** Set by commands that observe the cluster repeatedly. */
+  readonly session?: Session;
+}
+
+/** Keeps connections and expensive results between observations. Closing a shared connection has no effect. */
+export interface Session {
+  /** Never enrols a node, and accepts expired agent certificates. */
+  readonly reachAll: typeof reachAll;
+  readonly connectMember: ConnectMember;
+  /** Returns the result of `read`, or a recent result with the same key. */
+  recent<T>(key: string, read: () => Promise<T>): Promise<T>;
 }
 
 /** Reads the topology from the state directory. Throws Failure if the topology is missing or invalid. */
 export async function openCluster(path: string): Promise<Cluster> {
-  const state = await StateDir.open(path);
+  return readCluster(await StateDir.open(path));
+}
+
+export async function readCluster(state: StateDir): Promise<Cluster> {
   const record = await readClusterRecord(state);
   const text = record?.readdressing?.topology ?? (await state.text('cluster.yaml'))!;
   const topology = await parseStoredTopology(state, text);

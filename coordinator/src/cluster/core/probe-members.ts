@@ -47,15 +47,25 @@ export interface ClusterView {
  */
 const formerMsMax = 1_000;
 
+/** Creates the client for one endpoint. `viewCluster` closes it. */
+export type ConnectMember = (
+  connection: Parameters<typeof connectReader>[0],
+) => ReturnType<typeof connectReader>;
+
+const connectMember: ConnectMember = (connection) => connectReader(connection, openGrpc);
+
 export async function viewCluster(
   endpoints: readonly Pick<NodeAddress, 'name' | 'clientURL' | 'formerClientURL'>[],
   credentials: AdminCredentials,
   deadlineMs = endpointMsMax,
-  { probeWrites = false } = {},
+  {
+    probeWrites = false,
+    connect = connectMember,
+  }: { probeWrites?: boolean; connect?: ConnectMember | undefined } = {},
 ): Promise<ClusterView> {
   const clientOf = (name: string, endpoint: string, ms: number) => ({
     name,
-    admin: connectReader({ endpoint, ...credentials, deadlineMs: ms }, openGrpc),
+    admin: connect({ endpoint, ...credentials, deadlineMs: ms }),
   });
   const clients = endpoints.flatMap(({ name, clientURL, formerClientURL = clientURL }) => [
     clientOf(name, clientURL, deadlineMs),

@@ -73,16 +73,10 @@ export async function dialNode(
   });
   const caller = rpcClient<AgentMethods>(channel, agentMethods);
   try {
-    const sentAt = Date.now();
-    const hello = await caller.call('agent.hello', { coordinatorVersion: version });
-    const receivedAt = Date.now();
+    const { hello, clock } = await greet(caller);
     if (hello.cluster !== cluster || hello.node !== nodeAddress.name) {
       throw new DialError('identity', `it identifies itself as ${hello.node} in cluster ${hello.cluster}`);
     }
-    const clock = {
-      offsetMs: Math.round(Date.parse(hello.now) - (sentAt + receivedAt) / 2),
-      uncertainMs: Math.ceil((receivedAt - sentAt) / 2),
-    };
     return {
       nodeAddress,
       hello,
@@ -96,6 +90,21 @@ export async function dialNode(
     channel.close(closeCodes.normal, '');
     throw error;
   }
+}
+
+/** Calls `agent.hello` and measures the agent's clock offset. */
+export async function greet(
+  agent: RpcClient<AgentMethods>,
+  timeoutMs?: number,
+): Promise<Pick<NodeLink, 'hello' | 'clock'>> {
+  const sentAt = Date.now();
+  const hello = await agent.call('agent.hello', { coordinatorVersion: version }, timeoutMs);
+  const receivedAt = Date.now();
+  const clock = {
+    offsetMs: Math.round(Date.parse(hello.now) - (sentAt + receivedAt) / 2),
+    uncertainMs: Math.ceil((receivedAt - sentAt) / 2),
+  };
+  return { hello, clock };
 }
 
 export function matchesPin({ fingerprint256, publicKeySha256 }: Certificate, pin: string | Pin): boolean {

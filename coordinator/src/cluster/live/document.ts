@@ -81,7 +81,9 @@ export interface LiveNode {
 
 /** What an agent is doing. `text` is a short description for every kind. */
 export type LiveActivity = { readonly text: string } & (
-  | { readonly kind: 'idle' | 'acting' | 'waiting' | 'paused' | 'watchOnly' | 'unknown' }
+  | { readonly kind: 'idle' | 'acting' | 'paused' | 'watchOnly' | 'unknown' }
+  /** `needsPerson` is set if the agents cannot end the wait themselves. */
+  | { readonly kind: 'waiting'; readonly needsPerson?: boolean }
   | { readonly kind: 'repairing'; readonly rule: string; readonly stage: string; readonly forMs: number }
 );
 

@@ -19,14 +19,13 @@ import { isOwnCa } from '../../store/ca/own-ca.js';
 import { readRotation } from '../../store/ca/rotation-record.js';
 import type { ClusterRecord, RotationRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { withAgents } from '../core/ask-agents.js';
+import { reachAgents, withAgents } from '../core/ask-agents.js';
 import { type AuthDrift, authDrift } from '../core/auth-drift.js';
 import { wantedNodes } from '../core/finished-record.js';
-import { type Cluster, credentialsOf, readClusterRecord } from '../core/open-cluster.js';
+import { type Cluster, readClusterRecord } from '../core/open-cluster.js';
 import { withPeerErrors } from '../core/peer-tls.js';
 import { findMemberEntry } from '../core/plan/member-entry.js';
 import { type ClusterView, viewCluster } from '../core/probe-members.js';
-import { reachAll } from '../link/connect.js';
 import { OutdatedCa } from '../link/missed-rotation.js';
 import { caKeyFilesOn, markAdopted } from './adopted-certificates.js';
 import { agentUploads, uploadFacts } from './gather-uploads.js';
@@ -92,14 +91,17 @@ export async function gatherStatus(cluster: Cluster): Promise<StatusFacts> {
     unfinishedChange(cluster.state),
     readKnownCas(cluster),
   ]);
+  const recent = <T>(key: string, read: () => Promise<T>) => cluster.session?.recent(key, read) ?? read();
   const facts = {
     cluster,
     record,
     wanted,
     observed: observed && (await checkPeerPorts(cluster, observed, agents)),
     agents,
-    authDrift: await authDrift(cluster, record),
-    scheduleHistory: await scheduleHistory(cluster, record, agents.views),
+    authDrift: await recent('auth', () => authDrift(cluster, record)),
+    scheduleHistory: await recent(`schedule ${agents.views.map(({ node }) => node).join()}`, () =>
+      scheduleHistory(cluster, record, agents.views),
+    ),
     uploads: await uploadFacts(cluster, record, agents.uploads ?? []),
     at: new Date(),
     rotation,
@@ -125,7 +127,10 @@ async function checkPeerPorts(
  * If the state directory is out of date, queries the etcd members using the addresses from the agents' newer
  * configuration (`spec`).
  */
-async function staleFacts({ state }: Cluster, spec: MemberSpec | undefined): Promise<Partial<StatusFacts>> {
+async function staleFacts(
+  { state, session }: Cluster,
+  spec: MemberSpec | undefined,
+): Promise<Partial<StatusFacts>> {
   if (spec === undefined) return {};
   // Reread the cluster record before reporting it as stale. A concurrent command may have just updated it.
   const generation = (await readClusterRecord(state))?.generation ?? 0;
@@ -140,7 +145,9 @@ async function staleFacts({ state }: Cluster, spec: MemberSpec | undefined): Pro
   return {
     stale: { generation, agentGeneration: spec.generation },
     unfinished: undefined,
-    observed: await viewCluster(endpoints, await readAdminCredentials(state)),
+    observed: await viewCluster(endpoints, await readAdminCredentials(state), undefined, {
+      connect: session?.connectMember,
+    }),
   };
 }
 
@@ -150,13 +157,14 @@ async function staleFacts({ state }: Cluster, spec: MemberSpec | undefined): Pro
  */
 async function viewMembers(cluster: Cluster, wanted: readonly NodeAddress[]): Promise<ClusterView> {
   const credentials = await readAdminCredentials(cluster.state);
-  const seen = await viewCluster(wanted, credentials, undefined, { probeWrites: true });
+  const connect = cluster.session?.connectMember;
+  const seen = await viewCluster(wanted, credentials, undefined, { probeWrites: true, connect });
   const left = cluster.nodeAddresses.filter(
     (nodeAddress) =>
       !wanted.includes(nodeAddress) && findMemberEntry(nodeAddress, seen.members ?? []) !== undefined,
   );
   if (left.length === 0) return seen;
-  const { endpoints } = await viewCluster(left, credentials);
+  const { endpoints } = await viewCluster(left, credentials, undefined, { connect });
   return { ...seen, endpoints: [...seen.endpoints, ...endpoints] };
 }
 
@@ -185,14 +193,7 @@ interface AgentsView {
 async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): Promise<AgentsView> {
   const generation = record?.generation ?? 0;
   const { state, topology, nodeAddresses } = cluster;
-  const credentials = await credentialsOf(cluster);
-  const { links, failures } = await reachAll(nodeAddresses, {
-    state,
-    cluster: topology.name,
-    credentials,
-    mayEnrol: false,
-    mayBeExpired: true,
-  });
+  const { links, failures } = await reachAgents(cluster, nodeAddresses, true);
   const snapshots = new Map<string, NodeObservation | string>();
   const views = new Map<string, PeerView>();
   const healing = new Map<string, HealStatus>();

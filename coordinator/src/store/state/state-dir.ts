@@ -5,7 +5,7 @@
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { acquireLock, FileError, type FileLock, LockedError, linuxFiles } from '@etcd-agent/platform';
-import { z } from 'zod';
+import * as z from 'zod';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { leftoversIn } from './leftovers.js';
@@ -46,6 +46,30 @@ export class StateDir {
 
   /** Opens an existing state directory. Throws Failure if it does not exist. */
   static async open(path: string): Promise<StateDir> {
+    const state = await StateDir.existing(path);
+    // Complete any interrupted commit by briefly acquiring the lock. If another process holds the lock, that process
+    // completes the commit instead.
+    if (await linuxFiles.exists(state.file(commitFile)))
+      await state
+        .whileLocked('coordinator', async () => {})
+        .catch((error: unknown) => {
+          if (!(error instanceof Error && error.cause instanceof LockedError)) throw error;
+        });
+    return state;
+  }
+
+  /** Like `open`, but never takes the lock. Throws Failure while a commit is incomplete. */
+  static async openWithoutLock(path: string): Promise<StateDir> {
+    const state = await StateDir.existing(path);
+    if (!(await linuxFiles.exists(state.file(commitFile)))) return state;
+    throw new Failure({
+      exit: 'failed',
+      what: `a write to ${path} is incomplete`,
+      ...refusals.commitIncomplete(),
+    });
+  }
+
+  private static async existing(path: string): Promise<StateDir> {
     const state = new StateDir(path);
     const status = await linuxFiles.stat(state.file('cluster.yaml'));
     if (status.kind === 'denied') {
@@ -62,14 +86,6 @@ export class StateDir {
         ...refusals.stateMissing(),
       });
     }
-    // Complete any interrupted commit by briefly acquiring the lock. If another process holds the lock, that process
-    // completes the commit instead.
-    if (await linuxFiles.exists(state.file(commitFile)))
-      await state
-        .whileLocked('coordinator', async () => {})
-        .catch((error: unknown) => {
-          if (!(error instanceof Error && error.cause instanceof LockedError)) throw error;
-        });
     return state;
   }
 

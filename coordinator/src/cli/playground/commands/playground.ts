@@ -94,7 +94,11 @@ async function comeUp(dir: string, progress: Progress, etcd: string, nodes: numb
   return {
     document: { kind: 'Playground', dir, state, members },
     table: [memberTable(members), '', ...seen.endpoints.map(healthLine)].join('\n'),
-    notes: [`next: eval "$(${coordinator()} env)"; etcdctl member list`, `      ${coordinator()} status`],
+    notes: [
+      `next: eval "$(${coordinator()} env)"; etcdctl member list`,
+      `      ${coordinator()} status`,
+      `      ${coordinator()} ui   # a live page for your browser`,
+    ],
   };
 }
 

@@ -1,0 +1,131 @@
+/** Converts the result of `status` to the document of the live views. This module has no side effects. */
+import { quorum } from '@etcd-agent/etcd';
+import { type HealStatus, needsPerson } from '@etcd-agent/protocol';
+import { isPending, pendingText } from '../../cluster/core/plan/pending.js';
+import type { LiveActivity, LiveCluster, LiveLink, LiveNode, Verdict } from '../../cluster/live/document.js';
+import { linkState, partitionOf } from '../../cluster/live/network.js';
+import { repairText } from '../../cluster/status/healing-text.js';
+import { cellText } from '../output/reachability.js';
+import { statusHeadline, statusProblems } from '../output/status.js';
+import type { StatusReport } from './report.js';
+
+export interface LiveFacts extends Pick<LiveCluster, 'observedAt' | 'runningCommand' | 'timeline'> {
+  readonly quotas: ReadonlyMap<string, number | undefined>;
+}
+
+/** Copies each field by name, so that a field that is added to the status cannot reach the browser by accident. */
+export function liveCluster(report: StatusReport, { quotas, ...live }: LiveFacts): LiveCluster {
+  const { found, backup, notes } = report;
+  const { snapshots, uploads } = found;
+  const nodes = liveNodes(report, quotas);
+  const names = nodes
+    .filter(({ address, isRemoved }) => address !== null && !isRemoved)
+    .map(({ name }) => name);
+  const links = names.flatMap((from) =>
+    names
+      .filter((to) => to !== from)
+      .map((to): LiveLink => {
+        const row = found.reachability.find(({ by, node }) => by === from && node === to);
+        return { from, to, state: linkState(row), text: row === undefined ? '' : cellText(row) };
+      }),
+  );
+  return {
+    ...live,
+    name: found.name,
+    id: found.record?.clusterId ?? null,
+    verdict: found.verdict as Verdict,
+    headline: statusHeadline(found),
+    quorum: { ...found.quorum, needed: quorum(found.quorum.voters) },
+    problems: statusProblems(found),
+    advice: notes.map((note) =>
+      note.startsWith('next: ')
+        ? { kind: 'next', text: note.slice('next: '.length).replaceAll('\n      ', '\n') }
+        : { kind: 'note', text: note },
+    ),
+    nodes,
+    links,
+    partition: partitionOf(names, links),
+    alarms: found.alarms.map(({ type, node }) => ({ type, node })),
+    backups: {
+      snapshots: { every: snapshots.every, newest: snapshots.newest, overdue: snapshots.overdue },
+      uploads: uploads && {
+        destination: uploads.destination,
+        newest: uploads.newest && { node: uploads.newest.node, ageMs: uploads.newest.ageMs },
+        overdue: uploads.overdue,
+      },
+      state: backup === undefined ? null : { state: backup.state, uploadedAt: backup.uploadedAt },
+    },
+    certificates: found.certificates.map(({ node, name, notAfter, daysLeft, standing }) => ({
+      node,
+      name,
+      notAfter,
+      daysLeft,
+      standing,
+    })),
+  };
+}
+
+function liveNodes({ facts, found }: StatusReport, quotas: LiveFacts['quotas']): LiveNode[] {
+  // A member that has not started has no name, and is not in the topology if `memberRows` could not name it.
+  const members = found.members.map((row) => ({ ...row, name: row.name || row.id }));
+  const names = [...new Set([...found.agents, ...members].map(({ name }) => name))];
+  return names.map((name) => {
+    const agent = found.agents.find((each) => each.name === name);
+    const member = members.find((each) => each.name === name);
+    const status = facts.observed?.endpoints.find((each) => each.name === name)?.status;
+    const pending = agent?.pendingRestart ?? null;
+    const silence = agent === undefined ? 'not in the topology' : 'the agent is not responding';
+    const healing = facts.agents.healing.find(({ node }) => node === name);
+    return {
+      name,
+      address: agent?.address ?? null,
+      isRemoved: found.record?.unwanted.includes(name) === true,
+      member:
+        member === undefined
+          ? null
+          : {
+              id: member.id,
+              role: member.role,
+              isLeader: member.isLeader,
+              health: member.health,
+              version: member.version,
+            },
+      database:
+        status === undefined
+          ? null
+          : {
+              sizeBytes: status.dbSizeBytes,
+              inUseBytes: status.dbSizeInUseBytes ?? null,
+              quotaBytes: quotas.get(name) ?? null,
+            },
+      agent: {
+        connected: agent?.connected === true,
+        version: agent?.version ?? null,
+        state: agent?.state ?? silence,
+      },
+      activity:
+        healing === undefined
+          ? { kind: 'unknown', text: silence }
+          : activityOf(found.healing.find(({ node }) => node === name) ?? healing, facts.at),
+      pendingRestart: pending !== null && isPending(pending) ? pendingText(pending) : null,
+    };
+  });
+}
+
+export function activityOf({ repair, pause, policy, next, waiting }: HealStatus, now: Date): LiveActivity {
+  if (repair !== null) {
+    const { rule, stage, startedAt } = repair;
+    const forMs = Math.max(0, now.getTime() - Date.parse(startedAt));
+    return { kind: 'repairing', rule, stage, forMs, text: repairText(repair, now) };
+  }
+  if (pause !== null) return { kind: 'paused', text: `paused until ${pause.until}: ${pause.reason}` };
+  if (policy?.mode === 'watch') return { kind: 'watchOnly', text: 'reports faults without repairing them' };
+  if (next !== null) return { kind: 'acting', text: next.why };
+  if (waiting.length > 0)
+    return {
+      kind: 'waiting',
+      needsPerson: waiting.some(needsPerson),
+      text: waiting.map(({ reason }) => reason).join('; '),
+    };
+  return { kind: 'idle', text: policy === null ? 'not configured yet' : 'nothing to repair' };
+}

@@ -1,0 +1,117 @@
+/** Observes the cluster repeatedly for `status --watch` and `ui`, but only while there is a subscriber. */
+import { Failure } from '../../base/failure.js';
+import type { LiveCluster, LiveDocument } from '../../cluster/live/document.js';
+import { liveLimits } from '../../cluster/live/limits.js';
+import { LiveSession } from '../../cluster/live/live-session.js';
+import { runningCommand } from '../../store/audit/audit-log.js';
+import { StateDir } from '../../store/state/state-dir.js';
+import { liveCluster } from './live-cluster.js';
+import { type StatusReport, statusReport } from './report.js';
+
+export interface Observation {
+  readonly cluster: LiveCluster;
+  /** The output of `status -o json` for the same observation. */
+  readonly status: StatusReport['document'];
+}
+
+export interface Probe {
+  observe(): Promise<Observation>;
+  disconnect(): void;
+}
+
+type Listener = (document: LiveDocument, status: Observation['status'] | undefined) => void;
+
+/** A command that replaces several state files can make one observation fail, so a failure is confirmed first. */
+const retryMs = 300;
+
+/** Throws Failure if there is no state in `stateDir`. Later errors are reported in the documents. */
+export async function openObserver(stateDir: string): Promise<Observer> {
+  await StateDir.openWithoutLock(stateDir).catch((error: unknown) => {
+    if (!(error instanceof Failure) || error.parts.exit === 'usage') throw error;
+  });
+  const session = new LiveSession(stateDir);
+  return new Observer({ observe: () => observeOnce(session), disconnect: () => session.disconnect() });
+}
+
+export class Observer {
+  private readonly listeners = new Set<Listener>();
+  private last: Observation | undefined;
+  private error: LiveDocument['error'] = null;
+  private isRunning = false;
+
+  constructor(private readonly probe: Probe) {}
+
+  /** Calls `listener` at once, after every observation and at each heartbeat. Returns a function that unsubscribes. */
+  subscribe(listener: Listener): () => void {
+    this.listeners.add(listener);
+    listener(this.document(), this.last?.status);
+    if (!this.isRunning) void this.run();
+    return () => void this.listeners.delete(listener);
+  }
+
+  document(): LiveDocument {
+    return {
+      sentAt: new Date().toISOString(),
+      staleAfterMs: liveLimits.staleAfterMs,
+      cluster: this.last?.cluster ?? null,
+      error: this.error,
+    };
+  }
+
+  private async run(): Promise<void> {
+    this.isRunning = true;
+    const heartbeat = setInterval(() => this.publish(), liveLimits.heartbeatMs);
+    while (this.listeners.size > 0) {
+      await this.update();
+      this.publish();
+      heartbeat.refresh();
+      await sleep(liveLimits.intervalMs);
+    }
+    clearInterval(heartbeat);
+    this.probe.disconnect();
+    this.isRunning = false;
+  }
+
+  private async update(): Promise<void> {
+    try {
+      this.last = await this.probe.observe().catch(async () => {
+        await sleep(retryMs);
+        return this.probe.observe();
+      });
+      this.error = null;
+    } catch (error) {
+      this.probe.disconnect();
+      const next = error instanceof Failure ? error.parts.next : undefined;
+      this.error = {
+        what: error instanceof Error ? error.message : String(error),
+        next: next?.split('\n') ?? [],
+      };
+    }
+  }
+
+  private publish(): void {
+    const document = this.document();
+    for (const listener of this.listeners) listener(document, this.last?.status);
+  }
+}
+
+async function observeOnce(session: LiveSession): Promise<Observation> {
+  // The oldest part of an observation determines its age.
+  const observedAt = new Date().toISOString();
+  const cluster = await session.openCluster();
+  const report = await statusReport(cluster);
+  const running = (await runningCommand(cluster.state))?.replace(/^coordinator /, '') ?? null;
+  const connected = report.found.agents.filter((agent) => agent.connected).map(({ name }) => name);
+  const [quotas, timeline] = await Promise.all([
+    session.quotas(cluster, report.facts.observed?.endpoints ?? []),
+    session.timeline(connected, running !== null),
+  ]);
+  return {
+    cluster: liveCluster(report, { observedAt, runningCommand: running, quotas, timeline }),
+    status: report.document,
+  };
+}
+
+function sleep(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
+}

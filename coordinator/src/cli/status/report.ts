@@ -1,0 +1,45 @@
+/** Produces the result of `status`. The live views use the same function, so they cannot disagree with it. */
+import { refusals } from '../../base/advice/refusals.js';
+import type { View } from '../../base/view.js';
+import { readLostCluster } from '../../cluster/core/lost-cluster.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { type ClusterStatus, clusterStatus } from '../../cluster/status/cluster-status.js';
+import { gatherStatus, type StatusFacts } from '../../cluster/status/gather.js';
+import {
+  type StateBackupStatus,
+  stateBackupNotes,
+  stateBackupStatus,
+} from '../../cluster/status/state-backup.js';
+import { keyPermissionWarnings } from '../../store/ca/authority.js';
+import { statusDocument, statusNotes } from '../output/status.js';
+
+export interface StatusReport {
+  readonly facts: StatusFacts;
+  readonly found: ClusterStatus;
+  readonly backup: StateBackupStatus | undefined;
+  readonly document: NonNullable<View['document']>;
+  readonly notes: readonly string[];
+}
+
+export async function statusReport(cluster: Cluster): Promise<StatusReport> {
+  const facts = await gatherStatus(cluster);
+  const found = clusterStatus(facts);
+  const backup = await stateBackupStatus(cluster);
+  const isLost = (await readLostCluster(cluster.state)) !== undefined;
+  const isRebuilding = isLost && facts.record !== undefined;
+  const restore = refusals.restoreRebuilt({ hasS3: backup !== undefined });
+  return {
+    facts,
+    found,
+    backup,
+    document: { ...statusDocument(found), stateBackup: backup ?? null },
+    notes: [
+      ...(await keyPermissionWarnings(cluster.state)),
+      ...(isLost && !isRebuilding ? [`the cluster is being rebuilt; ${refusals.undoRebuild().next}`] : []),
+      ...(isRebuilding
+        ? [`the cluster is being rebuilt; next: ${restore.next}`]
+        : statusNotes(found, facts.agents.notes)),
+      ...(backup === undefined ? [] : stateBackupNotes(backup)),
+    ],
+  };
+}

@@ -1,0 +1,60 @@
+/** The output of `status --watch` for pipes and scripts: the state at the start, and again whenever it changes. */
+import { stringify } from 'yaml';
+import { exitCodes } from '../../base/failure.js';
+import { apiVersion, type OutputFormat } from '../../base/view.js';
+import type { LiveDocument, TimelineEntry } from '../../cluster/live/document.js';
+import type { Observation } from './observer.js';
+import { escapeControls } from './terminal-text.js';
+import { isStale, stateLines, timelineLine } from './watch-frame.js';
+
+/** Values that change all the time in a healthy cluster, and do not count as a change. */
+const volatileField = /Ms$|^(observedAt|timeline|database|dbSize|raftIndex|daysLeft|newest)$/;
+const durationInText = /\b\d+(\.\d+)? ?(ms|s|min|m|h|d)\b/g;
+
+/** Returns a function that gives the text to print for each document. The text is empty if nothing has changed. */
+export function changePrinter(
+  format: OutputFormat,
+): (document: LiveDocument, status: Observation['status'] | undefined) => string {
+  let printed = '';
+  let knownEntries: Set<string> | undefined;
+  const isNew = (state: unknown) => {
+    const before = printed;
+    printed = JSON.stringify(state, (key, value) => (volatileField.test(key) ? undefined : value)).replace(
+      durationInText,
+      '',
+    );
+    return printed !== before;
+  };
+  const newEntries = (timeline: readonly TimelineEntry[]) => {
+    const keyOf = ({ id, kind }: TimelineEntry) => `${id} ${kind}`;
+    const entries = timeline.filter((entry) => knownEntries?.has(keyOf(entry)) === false);
+    knownEntries = new Set(timeline.map(keyOf));
+    return entries.reverse();
+  };
+  return (document, status) => {
+    const { cluster, error, sentAt } = document;
+    if (cluster === null && error === null) return '';
+    if (format !== 'table') {
+      const data = { apiVersion, ...scriptDocument(document, status) };
+      if (!isNew(data)) return '';
+      return escapeControls(
+        format === 'json' ? `${JSON.stringify(data)}\n` : `---\n${stringify(data, { lineWidth: 0 })}`,
+      );
+    }
+    const events = cluster === null ? [] : newEntries(cluster.timeline).map(timelineLine);
+    const [first, ...rest] = stateLines(document);
+    const state = isNew([cluster, error, isStale(document)])
+      ? [`${sentAt.replace(/\.\d+Z$/, 'Z')}  ${first}`, ...rest.map((line) => `  ${line}`)]
+      : [];
+    return [...events, ...state].map((line) => `${line}\n`).join('');
+  };
+}
+
+function scriptDocument(document: LiveDocument, status: Observation['status'] | undefined) {
+  const { cluster, error } = document;
+  if (cluster === null || isStale(document)) {
+    const why = error?.what ?? 'the current observation is taking too long';
+    return { kind: 'StatusUnknown', observedAt: cluster?.observedAt ?? null, why };
+  }
+  return { ...status, observedAt: cluster.observedAt, exitCode: exitCodes[cluster.verdict] };
+}

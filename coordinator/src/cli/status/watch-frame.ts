@@ -1,0 +1,146 @@
+/** Lays out the live document for `status --watch`. This module has no side effects. */
+import { sizeText } from '@etcd-agent/protocol';
+import { ageText } from '../../base/durations.js';
+import type { LiveCluster, LiveDocument, LiveNode, TimelineEntry } from '../../cluster/live/document.js';
+import { table } from '../output/table.js';
+import { clip, printable, wrap } from './terminal-text.js';
+
+export interface Line {
+  /** Contains no control characters. */
+  readonly text: string;
+  readonly tone?: 'good' | 'warning' | 'bad' | 'faint';
+}
+
+export function isStale({ sentAt, staleAfterMs, cluster, error }: LiveDocument): boolean {
+  return (
+    error !== null || (cluster !== null && Date.parse(sentAt) - Date.parse(cluster.observedAt) > staleAfterMs)
+  );
+}
+
+/** Returns at most `rows` lines. If the window is too small, the verdict and the advice are the last to be omitted. */
+export function watchFrame(
+  document: LiveDocument,
+  { columns, rows }: { columns: number; rows: number },
+): Line[] {
+  const { cluster } = document;
+  const wrapped = (lines: readonly Line[]) =>
+    lines.flatMap((line) => wrap(line.text, columns).map((text) => ({ ...line, text })));
+  const head = wrapped(headLines(document));
+  const age = cluster && ageText(Date.parse(document.sentAt) - Date.parse(cluster.observedAt));
+  const footer: Line = {
+    text: `${age === null ? '' : `observed ${age} ago; `}press q to quit`,
+    tone: 'faint',
+  };
+  let free = rows - head.length - 1;
+  const fit = (lines: readonly Line[], most = free): Line[] => {
+    const room = Math.min(free, most) - 1;
+    if (lines.length === 0 || room < Math.min(2, lines.length)) return [];
+    const more: Line = { text: `(${lines.length - room + 1} more lines)`, tone: 'faint' };
+    const shown = lines.length <= room ? lines : [...lines.slice(0, room - 1), more];
+    free -= shown.length + 1;
+    return [{ text: '' }, ...shown];
+  };
+  const body: Line[] = [];
+  if (cluster !== null) {
+    const advice = fit(wrapped(plain(adviceLines(cluster))), Math.max(3, Math.ceil(free / 2)));
+    const nodes = fit(plain(nodeLines(cluster)));
+    const problems = fit(wrapped(plain(problemLines(cluster))));
+    const upkeep = fit(plain(upkeepLines(cluster)));
+    const events = fit(plain(cluster.timeline.slice(0, Math.max(0, free - 1)).map(timelineLine)));
+    body.push(...nodes, ...problems, ...advice, ...upkeep, ...events);
+  }
+  const shown = isStale(document) ? body.map((line): Line => ({ ...line, tone: 'faint' })) : body;
+  const padding = Array.from({ length: Math.max(0, free) }, () => ({ text: '' }));
+  return [...head, ...shown, ...padding, footer]
+    .slice(0, rows)
+    .map((line) => ({ ...line, text: clip(line.text, columns) }));
+}
+
+/** Returns the state without the timeline and without a size limit, for a pipe. */
+export function stateLines(document: LiveDocument): string[] {
+  const head = headLines(document).map(({ text }) => text);
+  const { cluster } = document;
+  if (cluster === null || isStale(document)) return head;
+  const sections = [nodeLines, problemLines, adviceLines, upkeepLines];
+  return [...head, ...sections.flatMap((lines) => lines(cluster).map(printable))];
+}
+
+export function adviceLines({ advice }: LiveCluster): string[] {
+  return advice
+    .flatMap(({ kind, text }) => (kind === 'next' ? nextLines(text.split('\n')) : text.split('\n')))
+    .map(printable);
+}
+
+export function timelineLine({ at, nodes, source, kind, title, text }: TimelineEntry): string {
+  const who = source === 'operator' ? 'coordinator' : nodes.join(',');
+  return printable(`${at.replace(/\.\d+Z$/, 'Z')}  ${who}  ${kind}  ${title}: ${text}`);
+}
+
+export function headLines(document: LiveDocument): Line[] {
+  const { cluster, error, sentAt } = document;
+  const why = error === null ? [] : [`error: ${error.what}`, ...nextLines(error.next)];
+  if (cluster === null) return plain(error === null ? ['Connecting to the cluster...'] : why);
+  const text = printable(`Cluster ${cluster.name}: ${cluster.headline}`);
+  if (!isStale(document)) {
+    const tones = { ok: 'good', degraded: 'warning', failed: 'warning' } as Record<string, Line['tone']>;
+    return [{ text, tone: tones[cluster.verdict] ?? 'bad' }];
+  }
+  const age = ageText(Date.parse(sentAt) - Date.parse(cluster.observedAt));
+  return [
+    { text: `STALE: the last observation is ${age} old`, tone: 'bad' },
+    ...plain(why),
+    { text: `last known: ${text}`, tone: 'faint' },
+  ];
+}
+
+function nextLines(lines: readonly string[]): string[] {
+  return lines.map((line, index) => `${index === 0 ? 'next:' : '     '} ${line}`);
+}
+
+function nodeLines({ nodes }: LiveCluster): string[] {
+  const rows = nodes.map((node) => {
+    const { name, member, isRemoved, activity } = node;
+    const role = member === null ? (isRemoved ? 'removed' : '') : member.isLeader ? 'leader' : member.role;
+    const doing = ['repairing', 'waiting'].includes(activity.kind) ? `${activity.kind}: ` : '';
+    return [name, role, member?.health ?? '', databaseText(node), doing + activity.text].map(printable);
+  });
+  return table(['NODE', 'ROLE', 'HEALTH', 'DB SIZE', 'AGENT'], rows).split('\n');
+}
+
+function databaseText({ database }: LiveNode): string {
+  if (database === null) return '';
+  const { sizeBytes, quotaBytes } = database;
+  const share = quotaBytes === null ? '' : ` (${Math.round((100 * sizeBytes) / quotaBytes)} %)`;
+  return sizeText(sizeBytes) + share;
+}
+
+function problemLines({ runningCommand, partition, problems }: LiveCluster): string[] {
+  return [
+    ...(runningCommand === null ? [] : [`running: ${runningCommand}`]),
+    ...(partition.length === 0
+      ? []
+      : [`network partition: ${partition.map((group) => group.join(', ')).join(' | ')}`]),
+    ...problems,
+  ];
+}
+
+function upkeepLines({
+  backups: { snapshots, uploads, state },
+  certificates: [first],
+}: LiveCluster): string[] {
+  const age = ({ newest, overdue }: Omit<typeof snapshots, 'every'>) =>
+    `${newest === null ? 'none known' : `the newest is ${ageText(newest.ageMs)} old`}${overdue ? '; OVERDUE' : ''}`;
+  return [
+    `snapshots: ${snapshots.every === null ? 'not scheduled' : `every ${snapshots.every}; ${age(snapshots)}`}`,
+    ...(uploads === null ? [] : [`uploads: ${age(uploads)}; state backup: ${state?.state ?? 'unknown'}`]),
+    ...(first === undefined
+      ? []
+      : [
+          `certificates: the earliest expiry is ${first.notAfter.slice(0, 10)}: ${first.name} (${first.node})`,
+        ]),
+  ];
+}
+
+function plain(lines: readonly string[]): Line[] {
+  return lines.map((line) => ({ text: printable(line) }));
+}

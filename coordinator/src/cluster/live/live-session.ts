@@ -1,0 +1,68 @@
+/** The state that makes repeated observations of one cluster cheap. Observations must not overlap. */
+import { readAdminCredentials } from '../../store/ca/authority.js';
+import { StateDir } from '../../store/state/state-dir.js';
+import { type Cluster, readCluster, type Session } from '../core/open-cluster.js';
+import type { EndpointView } from '../core/probe-members.js';
+import { runningQuota } from '../core/running-quota.js';
+import { AgentLinks } from './agent-links.js';
+import type { TimelineEntry } from './document.js';
+import { liveLimits } from './limits.js';
+import { MemberConnections } from './member-connections.js';
+import { Timeline } from './timeline.js';
+
+export class LiveSession implements Session {
+  private readonly agents = new AgentLinks();
+  private readonly members = new MemberConnections();
+  private readonly history = new Timeline();
+  private readonly results = new Map<string, { readonly value: unknown; readonly atMs: number }>();
+
+  readonly reachAll: Session['reachAll'] = (nodes, options) => this.agents.reachAll(nodes, options);
+  readonly connectMember = this.members.connect;
+
+  constructor(private readonly stateDir: string) {}
+
+  /** Begins an observation. The state directory is read again each time, because commands change or replace it. */
+  async openCluster(): Promise<Cluster> {
+    this.members.closeExpired();
+    const cluster = await readCluster(await StateDir.openWithoutLock(this.stateDir));
+    this.agents.closeExcept(cluster.nodeAddresses.map(({ name }) => name));
+    // A command that has run in the meantime may have changed any result.
+    if (await this.history.readAuditLog(cluster.state)) this.results.clear();
+    for (const [key, { atMs }] of this.results)
+      if (performance.now() - atMs >= liveLimits.reuseMs) this.results.delete(key);
+    return { ...cluster, session: this };
+  }
+
+  async recent<T>(key: string, read: () => Promise<T>): Promise<T> {
+    const result = this.results.get(key) ?? { value: await read(), atMs: performance.now() };
+    this.results.set(key, result);
+    return result.value as T;
+  }
+
+  /** Returns the quota that each responding member enforces, by node name. */
+  async quotas(
+    { state }: Cluster,
+    endpoints: readonly EndpointView[],
+  ): Promise<Map<string, number | undefined>> {
+    const quotas = endpoints
+      .filter(({ status }) => status !== undefined)
+      .map(async ({ name, endpoint }) => {
+        const read = async () => runningQuota(endpoint, await readAdminCredentials(state));
+        return [name, await this.recent(`quota ${endpoint}`, read)] as const;
+      });
+    return new Map(await Promise.all(quotas));
+  }
+
+  /** Reads new events from the agents in `connected`, and returns the timeline. */
+  async timeline(connected: readonly string[], isCommandRunning: boolean): Promise<TimelineEntry[]> {
+    const links = this.agents.open().filter(({ nodeAddress }) => connected.includes(nodeAddress.name));
+    await this.history.readEvents(links);
+    return this.history.entries(isCommandRunning);
+  }
+
+  /** Closes all connections. The next observation opens new ones. */
+  disconnect(): void {
+    this.agents.closeExcept([]);
+    this.members.closeExpired(0);
+  }
+}

@@ -1,0 +1,88 @@
+/** Keeps one connection to each etcd member between observations. */
+import { connectReader, EtcdError } from '@etcd-agent/etcd';
+import { openGrpc } from '@etcd-agent/platform';
+import type { ConnectMember } from '../core/probe-members.js';
+import { liveLimits } from './limits.js';
+
+type Server = Parameters<typeof openGrpc>[0];
+type Calls = ReturnType<typeof openGrpc>;
+
+interface Connection {
+  readonly identity: string;
+  readonly calls: Calls;
+  readonly openedAtMs: number;
+  hasAnswered: boolean;
+  isBroken: boolean;
+  testWrite?: Promise<void> | undefined;
+}
+
+/** Matches gRPC statuses that only a working connection delivers: all but DEADLINE_EXCEEDED and UNAVAILABLE. */
+const serverAnswer = /^(?!4 |14 )\d+ /;
+
+export class MemberConnections {
+  private connections: Connection[] = [];
+
+  constructor(
+    private readonly open = openGrpc,
+    private readonly nowMs = () => performance.now(),
+  ) {}
+
+  readonly connect: ConnectMember = (options) => {
+    const reader = connectReader(options, (server) => {
+      // Connect now, because `connectReader` reports unusable certificates at this point.
+      this.connectionTo(server);
+      return { call: (...request) => this.call(server, request), close: () => {} };
+    });
+    return { ...reader, probeWrite: () => testWriteOnce(this.connectionTo(options), reader.probeWrite) };
+  };
+
+  /** Closes broken and old connections. Call this between observations, when no call is in flight. */
+  closeExpired(reuseMs: number = liveLimits.reuseMs): void {
+    const kept = this.connections.filter(
+      ({ isBroken, openedAtMs }) => !isBroken && this.nowMs() - openedAtMs < reuseMs,
+    );
+    for (const each of this.connections) if (!kept.includes(each)) each.calls.close();
+    this.connections = kept;
+  }
+
+  private async call(
+    server: Server,
+    request: Parameters<Calls['call']>,
+    mayRetry = true,
+  ): Promise<Uint8Array> {
+    const connection = this.connectionTo(server);
+    const wasWorking = connection.hasAnswered;
+    try {
+      const answer = await connection.calls.call(...request);
+      connection.hasAnswered = true;
+      return answer;
+    } catch (error) {
+      const { message } = error as Error;
+      if (serverAnswer.test(message)) throw error;
+      connection.isBroken = true;
+      // The member may have restarted since the last observation, and be healthy again.
+      if (mayRetry && wasWorking && !message.startsWith('4 ')) return this.call(server, request, false);
+      throw error;
+    }
+  }
+
+  private connectionTo(server: Server): Connection {
+    const identity = JSON.stringify([server.endpoint, server.ca, server.cert, server.key]);
+    const found = this.connections.find((each) => each.identity === identity && !each.isBroken);
+    if (found !== undefined) return found;
+    const calls = this.open(server);
+    const opened = { identity, calls, openedAtMs: this.nowMs(), hasAnswered: false, isBroken: false };
+    this.connections.push(opened);
+    return opened;
+  }
+}
+
+/** A test write costs a Raft entry and an fsync on every member, so one that was committed is not repeated. */
+function testWriteOnce(connection: Connection, write: () => Promise<void>): Promise<void> {
+  connection.testWrite ??= write().catch((error: unknown) => {
+    const wasCommitted = error instanceof EtcdError && ['permissionDenied', 'alarmed'].includes(error.kind);
+    if (!wasCommitted) connection.testWrite = undefined;
+    throw error;
+  });
+  return connection.testWrite;
+}

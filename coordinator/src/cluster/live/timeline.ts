@@ -1,0 +1,97 @@
+/** Merges the agents' events and the commands in the audit log into one bounded list. */
+import { linuxFiles } from '@etcd-agent/platform';
+import { type AuditRecord, parseAuditLog } from '../../store/audit/audit-log.js';
+import type { StateDir } from '../../store/state/state-dir.js';
+import { readEventsAfter, readNewestEvents } from '../events/read-events.js';
+import type { NodeLink } from '../link/dial-node.js';
+import type { TimelineEntry } from './document.js';
+import { liveLimits } from './limits.js';
+
+type Agent = Pick<NodeLink, 'call' | 'nodeAddress' | 'certificateSha256' | 'clock'>;
+
+/** Smaller clock offsets are mostly measurement error, which would reorder events. */
+const offsetMsMin = 1_000;
+
+export class Timeline {
+  private events: TimelineEntry[] = [];
+  private readonly cursors = new Map<string, { readonly certificate: string; readonly seq: number }>();
+  private commands: readonly AuditRecord[] = [];
+  private auditVersion = '';
+
+  /** Returns true if the audit log has changed since the last call. */
+  async readAuditLog(state: StateDir): Promise<boolean> {
+    const path = state.file('audit.jsonl');
+    const file = await linuxFiles.stat(path);
+    const version = file.kind === 'file' ? `${file.ino} ${file.size}` : '';
+    if (version === this.auditVersion) return false;
+    const text = version === '' ? '' : await linuxFiles.readTail(path, liveLimits.auditBytesMax);
+    this.commands = parseAuditLog(text).records.slice(-liveLimits.timelineEntriesMax);
+    this.auditVersion = version;
+    return true;
+  }
+
+  /** An agent that fails keeps its earlier events, and is read from the same position next time. */
+  async readEvents(agents: readonly Agent[]): Promise<void> {
+    const read = await Promise.all(agents.map((agent) => this.newEventsOf(agent).catch(() => [])));
+    this.events = newestFirst([...read.flat(), ...this.events]);
+  }
+
+  entries(isCommandRunning: boolean): TimelineEntry[] {
+    const running = isCommandRunning ? this.commands.findLast(({ endedAt }) => !endedAt) : undefined;
+    const commands = this.commands.map((record) => commandEntry(record, record === running));
+    return newestFirst([...this.events, ...commands.reverse()]);
+  }
+
+  private async newEventsOf(agent: Agent): Promise<TimelineEntry[]> {
+    const { nodeAddress, certificateSha256: certificate, clock } = agent;
+    const cursor = this.cursors.get(nodeAddress.name);
+    // A reinstalled agent has a new certificate, and numbers its events from 1 again.
+    const { events, newest } =
+      cursor?.certificate === certificate
+        ? await readEventsAfter(agent, cursor.seq)
+        : await readNewestEvents(agent, { sinceMs: undefined, limit: liveLimits.timelineEntriesMax });
+    this.cursors.set(nodeAddress.name, { certificate, seq: newest });
+    const offsetMs = Math.abs(clock.offsetMs) - clock.uncertainMs > offsetMsMin ? clock.offsetMs : 0;
+    return events.toReversed().map(({ node, seq, at, kind, rule, message }) => ({
+      id: `${node} ${seq} ${at}`,
+      at: new Date(Date.parse(at) - offsetMs).toISOString(),
+      source: 'agent',
+      nodes: [node],
+      kind,
+      title: rule,
+      text: message,
+    }));
+  }
+}
+
+/** Omits the plan and the recorded details, which can name keys and files. */
+function commandEntry(record: AuditRecord, isUnfinishedLast: boolean): TimelineEntry {
+  const { beganAt, action, nodes, by, outcome, why, steps, settledBy } = record;
+  const isRunning = isUnfinishedLast && settledBy === undefined;
+  const step = steps.at(-1)?.step;
+  const progress = isRunning ? step && `last step: ${step}` : 'interrupted';
+  const detail = outcome === 'unfinished' ? progress : why;
+  const kinds = {
+    ok: 'done',
+    refused: 'refused',
+    failed: 'failed',
+    unfinished: isRunning ? 'started' : 'failed',
+  } as const;
+  return {
+    // The ID of a single action is its line number, which changes as the end of the log moves.
+    id: `audit ${beganAt} ${action} ${nodes.join()}`,
+    at: beganAt,
+    source: 'operator',
+    nodes,
+    kind: kinds[outcome],
+    title: action,
+    text: detail === undefined ? `by ${by}` : `by ${by}; ${detail}`,
+  };
+}
+
+function newestFirst(entries: readonly TimelineEntry[]): TimelineEntry[] {
+  return [...new Map(entries.map((entry) => [entry.id, entry])).values()]
+    .filter(({ at }) => !Number.isNaN(Date.parse(at)))
+    .sort((a, b) => Date.parse(b.at) - Date.parse(a.at))
+    .slice(0, liveLimits.timelineEntriesMax);
+}
