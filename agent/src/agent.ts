@@ -11,6 +11,8 @@ import type { AgentHost } from './host/agent-host.js';
 import { Installer } from './install/installer.js';
 import { cleanUpWalMove } from './member/move-wal.js';
 import { refreshUnit } from './member/refresh-unit.js';
+import { MetricsEndpoint } from './metrics/endpoint.js';
+import { PlannedChanges } from './metrics/planned-changes.js';
 import { Preflight } from './preflight/preflight.js';
 import type { AgentSelf } from './reconciler/observe.js';
 import { startReconciler } from './reconciler/reconciler.js';
@@ -64,6 +66,7 @@ export async function startAgent(host: AgentHost & { readonly managed: ManagedFi
   const callers = new Set<Caller>();
   const listener = await openListener(host, identity, reconciler.mutex, {
     serve: (caller) => serve(caller),
+    onRequest: (arrival, request, response) => metrics.handle(arrival, request, response),
     onEnrolled: (enrolled) => {
       // A connection is authenticated only once, so a replaced coordinator could otherwise keep using it.
       if (identity !== undefined && hasOtherCa(identity, enrolled))
@@ -91,6 +94,11 @@ export async function startAgent(host: AgentHost & { readonly managed: ManagedFi
   certificates.start();
   const rewrites = new RewriteWatch(host, host.managed, reconciler.healer.events, reconciler.mutex);
   rewrites.start();
+  const plannedChanges = new PlannedChanges(clock);
+  const metrics: MetricsEndpoint = new MetricsEndpoint(
+    { host, startedAt, reconciler, schedule, uploader, plannedChanges },
+    () => identity,
+  );
   if (spec !== undefined) trustPeersOf(spec);
   return {
     port: listener.port,
@@ -101,6 +109,7 @@ export async function startAgent(host: AgentHost & { readonly managed: ManagedFi
     async close() {
       adoption.close();
       await listener.close();
+      metrics.close();
       await Promise.all([uploader.close(), schedule.close(), certificates.close()]);
       await reconciler.close();
       await rewrites.close();
@@ -125,6 +134,8 @@ export async function startAgent(host: AgentHost & { readonly managed: ManagedFi
       schedule,
       uploader,
       rewrites,
+      metrics,
+      plannedChanges,
       onSpec: (applied) => {
         trustPeersOf(applied);
         reconciler.healer.wake();

@@ -364,7 +364,7 @@ function nameOf(spec: MemberSpec, peerURLs: readonly string[]): string | undefin
  * Increments a counter. Write errors are logged rather than thrown. A full agent disk must not prevent etcd from
  * starting, since etcd's data may be on a different disk.
  */
-async function count({ log }: Pick<AgentHost, 'log'>, heal: HealStore, name: string): Promise<void> {
+export async function count({ log }: Pick<AgentHost, 'log'>, heal: HealStore, name: string): Promise<void> {
   await heal
     .change((memory) => ({ ...memory, counters: counted(memory.counters, name) }))
     .catch((error: unknown) => log.warn({ err: error }, `cannot increment counter ${name}`));

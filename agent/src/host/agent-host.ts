@@ -37,10 +37,20 @@ export interface Machine {
 
 export type SpecAgent = MemberSpec['agents'][number];
 
+interface PeerMonitoring {
+  /** The serial numbers in the peer's client revocation list. */
+  readonly revoked: readonly string[];
+  /** The peer's clock minus this host's clock. */
+  readonly offsetMs: number;
+  readonly roundTripMs: number;
+}
+
 /** Client for querying the other agents in the cluster. It uses the same protocol as the coordinator. */
 export interface PeerLinks {
   /** Fetches the peer's view of the cluster. Rejects if the peer does not respond within `deadlineMs`. */
   view(peer: SpecAgent, self: StoredIdentity, deadlineMs: number): Promise<PeerView>;
+  /** Fetches what the metrics need from the peer. Returns undefined if the peer is too old to provide it. */
+  monitoring(peer: SpecAgent, self: StoredIdentity, deadlineMs: number): Promise<PeerMonitoring | undefined>;
   close(): void;
 }
 

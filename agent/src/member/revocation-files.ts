@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { createAuthority, createRevocationList, isRevocationListOf, revokedSerials } from '@etcd-agent/pki';
 import { Fault, type Revocations } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
+import { fileChangeTag } from '../host/cached-files.js';
 import { etcdFilePermissions } from './etcd-access.js';
 
 const bytesMax = 4 * 1024 * 1024;
@@ -41,6 +42,25 @@ export async function readRevocations(host: AgentHost): Promise<Revocations | nu
     serialsIn(host, lists.peer.copy),
   ]);
   return etcd === undefined || peer === undefined ? null : { etcd, peer };
+}
+
+/**
+ * Returns a function that reads the serial numbers in the client CRL, and parses the file only if it has changed. The
+ * function rejects if the file exists but is unreadable.
+ */
+export function revokedClientsReader(host: AgentHost): () => Promise<ReadonlySet<string>> {
+  const { copy } = listsOf(host).etcd;
+  let known: { readonly tag: string | undefined; readonly serials: ReadonlySet<string> } | undefined;
+  return async () => {
+    const status = await host.files.stat(copy);
+    if (status.kind === 'missing') return known?.serials ?? new Set();
+    const tag = fileChangeTag(status, host.clock);
+    if (tag !== undefined && known?.tag === tag) return known.serials;
+    const serials = await serialsIn(host, copy);
+    if (serials === undefined) throw new Error(`${copy} is not a revocation list`);
+    known = { tag, serials: new Set(serials) };
+    return known.serials;
+  };
 }
 
 /**

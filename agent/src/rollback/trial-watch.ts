@@ -5,6 +5,7 @@
 import { EtcdError, effectiveQuota } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { Assessment } from '../heal/assessment.js';
+import { count } from '../heal/execute-heal.js';
 import type { Healer } from '../heal/healer.js';
 import { proveWrite } from '../heal/membership-calls.js';
 import type { AgentHost } from '../host/agent-host.js';
@@ -74,6 +75,7 @@ export class TrialWatch {
     const why = planRollback(facts)?.slice(0, 400);
     if (why === undefined) return;
     await host.store.saveTrial({ ...trial, stage: 'reverting', why });
+    await count(host, host.heal, 'rollbacks_total');
     await healer.events.record(
       'decided',
       'rolledBack',

@@ -4,6 +4,8 @@ import type { Adoption } from '../adopt/adoption.js';
 import type { AgentHost } from '../host/agent-host.js';
 import type { StoredIdentity } from '../host/store.js';
 import type { Installer } from '../install/installer.js';
+import type { MetricsEndpoint } from '../metrics/endpoint.js';
+import type { PlannedChanges } from '../metrics/planned-changes.js';
 import type { Preflight } from '../preflight/preflight.js';
 import type { AgentSelf } from '../reconciler/observe.js';
 import type { Reconciler } from '../reconciler/reconciler.js';
@@ -29,6 +31,8 @@ export interface CallContext {
   readonly schedule: SnapshotSchedule;
   readonly uploader: Uploader;
   readonly rewrites: RewriteWatch;
+  readonly metrics: Pick<MetricsEndpoint, 'revoked'>;
+  readonly plannedChanges: PlannedChanges;
   /**
    * The agent's background loops. Handlers lock `reconciler.mutex` so that a handler and a loop never modify the node
    * concurrently.

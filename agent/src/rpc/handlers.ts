@@ -28,6 +28,7 @@ import { certificateHandlers } from './certificate-handlers.js';
 import { healHandlers } from './heal-handlers.js';
 import { loginHandlers } from './login-handlers.js';
 import { maintenanceHandlers } from './maintenance-handlers.js';
+import { monitoringHandlers } from './monitoring-handlers.js';
 import { operationHandlers } from './operation-handlers.js';
 import { recordRefusals } from './refusals.js';
 import { rehearsalHandlers } from './rehearsal-handlers.js';
@@ -149,6 +150,7 @@ const answers: Handlers<AgentMethods, CallContext> = {
   ...adoptHandlers,
   ...healHandlers,
   ...maintenanceHandlers,
+  ...monitoringHandlers,
   ...rehearsalHandlers,
   ...revocationHandlers,
   ...snapshotHandlers,

@@ -8,6 +8,7 @@ import {
   type LinkChannel,
   type LinkServer,
   listenLink,
+  type RequestHandler,
   type ServerIdentity,
   type UpgradeRequest,
   withoutIpv4Prefix,
@@ -53,6 +54,8 @@ export interface AgentListener {
 
 export interface ListenerEvents {
   serve(caller: Caller): void;
+  /** Handles plain HTTP requests, including their authentication. */
+  readonly onRequest?: RequestHandler;
   onEnrolled(identity: StoredIdentity): void;
 }
 
@@ -73,6 +76,7 @@ export async function openListener(
     port: portOf(config.listen),
     identity: identity === undefined ? await temporaryIdentity(host) : serverIdentityOf(identity),
     limits,
+    onRequest: events.onRequest,
     admit: (arrival) => {
       const admission =
         arrival.path === linkPaths.enrolment ? admitToEnrolment(arrival) : admitToLink(arrival);

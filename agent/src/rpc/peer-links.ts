@@ -8,6 +8,7 @@ import {
   type AgentMethods,
   agentMethods,
   closeCodes,
+  Fault,
   identityOf,
   limits,
   linkPaths,
@@ -73,6 +74,18 @@ export function openPeerLinks(): PeerLinks {
       } catch (error) {
         // The connection may be half-open, so reconnect on the next call.
         drop(peer.name, link);
+        throw error;
+      }
+    },
+    async monitoring(peer, self, deadlineMs) {
+      const { caller } = await linkTo(peer, self, deadlineMs);
+      const sentMs = Date.now();
+      try {
+        const { now, revoked } = await caller.call('peer.monitoring', {}, deadlineMs);
+        const roundTripMs = Date.now() - sentMs;
+        return { revoked, roundTripMs, offsetMs: Date.parse(now) - (sentMs + roundTripMs / 2) };
+      } catch (error) {
+        if (error instanceof Fault && error.kind === 'unknownMethod') return undefined;
         throw error;
       }
     },

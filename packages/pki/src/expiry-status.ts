@@ -18,8 +18,13 @@ export function classifyExpiry(life: CertificateLifetime, now: Date): ExpiryStat
   const leftMs = life.notAfter.getTime() - now.getTime();
   const lifeMs = lifeMsOf(life);
   if (leftMs <= 0) return 'expired';
-  if (leftMs < Math.min(30 * dayMs, lifeMs / 8)) return 'urgent';
+  if (now.getTime() > urgentFrom(life)) return 'urgent';
   return leftMs < Math.min(90 * dayMs, lifeMs / 4) ? 'soon' : 'good';
+}
+
+/** Returns the time after which the certificate's status is `urgent`, in milliseconds since the epoch. */
+export function urgentFrom(life: CertificateLifetime): number {
+  return life.notAfter.getTime() - Math.min(30 * dayMs, lifeMsOf(life) / 8);
 }
 
 /**

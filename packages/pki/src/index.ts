@@ -26,6 +26,7 @@ export {
   classifyExpiry,
   type ExpiryStatus,
   isDueForRenewal,
+  urgentFrom,
 } from './expiry-status.js';
 export { decodeCertificateFile, decodeKeyFile } from './file-formats.js';
 export { type Host, hostProblems, readHost } from './hosts.js';

@@ -15,6 +15,7 @@ export { connectionsTo, establishedSockets, type TcpSocket } from './host/connec
 export { waitingForDisk } from './host/disk-wait.js';
 export { firstForbiddenDirectory } from './host/forbidden-directory.js';
 export { hostFacts, ioPressure, localAddresses, memoryFacts } from './host/host-facts.js';
+export { diskOperations, hostLoad, volumeSpace } from './host/host-usage.js';
 export { type FileSystemView, fileSystemOf } from './host/mounts.js';
 export { observeUntil } from './host/observe-until.js';
 export {
@@ -39,6 +40,7 @@ export {
   type Admission,
   type LinkServer,
   listenLink,
+  type RequestHandler,
   type ServerIdentity,
   type UpgradeRequest,
 } from './link/link-server.js';

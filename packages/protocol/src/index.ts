@@ -135,7 +135,12 @@ export {
   uploadProblemSchema,
   uploadStatusSchema,
 } from './schemas/s3.js';
-export { type SnapshotPolicy, snapshotPolicySchema, snapshotsToPrune } from './schemas/snapshot-policy.js';
+export {
+  type SnapshotPolicy,
+  snapshotGracePeriods,
+  snapshotPolicySchema,
+  snapshotsToPrune,
+} from './schemas/snapshot-policy.js';
 export {
   type SnapshotContent,
   type SnapshotScheduleView,

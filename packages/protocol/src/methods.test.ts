@@ -86,6 +86,8 @@ describe('the methods of an agent', () => {
       'operation.putBack': 'coordinator',
       'operation.start': 'coordinator',
       'peer.view': 'coordinator peer',
+      'peer.monitoring': 'coordinator peer',
+      'change.announce': 'coordinator',
       'heal.status': 'coordinator',
       'heal.pause': 'coordinator',
       'heal.resume': 'coordinator',

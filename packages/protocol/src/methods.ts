@@ -630,6 +630,21 @@ export const agentMethods = defineMethods({
   },
   /** Returns this agent's view of itself and its peers. Read-only and served from memory. */
   'peer.view': { roles: ['coordinator', 'peer'], params: z.strictObject({}), result: peerViewSchema },
+  /** Returns the agent's time and the serial numbers in its client revocation list. Used by peers that serve metrics. */
+  'peer.monitoring': {
+    roles: ['coordinator', 'peer'],
+    params: z.strictObject({}),
+    result: z.strictObject({ now: instantSchema, revoked: revocationsSchema.shape.etcd }),
+  },
+  /**
+   * Announces that an operator's command is changing the cluster, so that alerts can stay silent for `forMs`. Calling
+   * again with the same `id` renews the announcement, or ends it if `forMs` is 0. Healing is not affected.
+   */
+  'change.announce': {
+    roles: ['coordinator'],
+    params: z.strictObject({ id: z.uuid(), forMs: z.int().min(0).max(60_000) }),
+    result: z.strictObject({}),
+  },
   'heal.status': { roles: ['coordinator'], params: z.strictObject({}), result: healStatusSchema },
   /**
    * Pauses automatic repairs for a limited time. A repair in progress still completes if it has already removed the old

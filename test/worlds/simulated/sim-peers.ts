@@ -52,6 +52,7 @@ export function simPeers({ node, process, clock, network, listening }: PeersOuts
             if (network.reach(peer.name, node)) once(act);
           });
       }),
+    monitoring: () => Promise.reject(new Error('simulated agents are never scraped')),
     close: () => undefined,
   };
 }

@@ -1,5 +1,5 @@
 /** Summarizes scheduled snapshots for `status`. This module has no side effects. */
-import type { AgentEvent, PeerView } from '@etcd-agent/protocol';
+import { type AgentEvent, type PeerView, snapshotGracePeriods } from '@etcd-agent/protocol';
 import { ageText, parseDuration } from '../../base/durations.js';
 import type { SnapshotSettings } from '../../store/topology/snapshot-settings.js';
 
@@ -31,11 +31,11 @@ export interface ScheduleHistory {
 
 type Views = readonly Pick<PeerView, 'node' | 'snapshotAgeMs'>[];
 
-const gracePeriods = 2;
-
 /** Returns how long the cluster may go without a successful snapshot. The limit is infinite without a schedule. */
 export function snapshotGraceMs(settings: SnapshotSettings): number {
-  return settings === undefined ? Number.POSITIVE_INFINITY : gracePeriods * parseDuration(settings.every)!;
+  return settings === undefined
+    ? Number.POSITIVE_INFINITY
+    : snapshotGracePeriods * parseDuration(settings.every)!;
 }
 
 export function newestSnapshot(views: Views): ScheduledSnapshots['newest'] {
@@ -94,7 +94,7 @@ export function scheduledLines(
     ];
   if (!overdue) return [`snapshots: every ${every}; ${age}`];
   return [
-    `snapshots: every ${every}; ${age}; OVERDUE: no snapshot has succeeded for ${gracePeriods} intervals`,
+    `snapshots: every ${every}; ${age}; OVERDUE: no snapshot has succeeded for ${snapshotGracePeriods} intervals`,
     ...failures.map(({ node, message }) => `  ${node}: ${message}`),
   ];
 }

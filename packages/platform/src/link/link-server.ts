@@ -2,7 +2,7 @@
  * The WebSocket server for incoming connections to an agent. Uses TLS 1.3 with client certificates. The caller's
  * `admit` callback decides which clients to accept.
  */
-import type { IncomingMessage } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer } from 'node:https';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
@@ -23,7 +23,7 @@ export interface ServerIdentity {
   readonly trustedCa: string | undefined;
 }
 
-/** An incoming WebSocket upgrade request that has not been answered yet. */
+/** An incoming request that has not been answered yet. */
 export interface UpgradeRequest {
   readonly path: string;
   readonly remoteAddress: string;
@@ -37,6 +37,16 @@ export type Admission =
   | { readonly kind: 'admit'; readonly subprotocol: string; readonly serve: (channel: LinkChannel) => void }
   /** Rejects the connection. `reason` is sent to the client and must not contain secrets. */
   | { readonly kind: 'refuse'; readonly status: 401 | 403 | 404 | 429; readonly reason: string };
+
+/** Handles a request that is not a WebSocket upgrade. Returns false to have it rejected with status 426. */
+export type RequestHandler = (
+  arrival: UpgradeRequest,
+  request: IncomingMessage,
+  response: ServerResponse,
+) => boolean;
+
+/** How long an idle HTTP connection stays open. It exceeds the usual scrape intervals, which saves a handshake each time. */
+const keepAliveMs = 130_000;
 
 export interface LinkServer {
   readonly port: number;
@@ -52,6 +62,7 @@ export interface ListenOptions {
   readonly identity: ServerIdentity;
   readonly limits: LinkLimits;
   readonly admit: (arrival: UpgradeRequest) => Admission;
+  readonly onRequest?: RequestHandler | undefined;
 }
 
 /**
@@ -72,6 +83,7 @@ export async function listenLink(options: ListenOptions): Promise<LinkServer> {
     requestTimeout: limits.handshakeMsMax,
     maxHeaderSize: 8 * 1024,
   });
+  server.keepAliveTimeout = keepAliveMs;
   server.maxConnections = limits.connectionsMax;
   const sockets = new WebSocketServer({
     noServer: true,
@@ -85,7 +97,9 @@ export async function listenLink(options: ListenOptions): Promise<LinkServer> {
   const admitted = new WeakMap<IncomingMessage, string>();
   sockets.on('headers', (headers) => headers.push(dateHeader()));
 
-  server.on('request', (_request, response) => {
+  server.on('request', (request, response) => {
+    if (options.onRequest?.(arrivalOf(request, request.socket as TLSSocket), request, response) === true)
+      return;
     response.writeHead(426, { connection: 'close' }).end('This port speaks WebSocket only.\n');
   });
   server.on('upgrade', (request, stream, head) => {

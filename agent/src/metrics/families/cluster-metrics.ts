@@ -1,0 +1,120 @@
+/** Metrics about the cluster as this agent sees it, and about the local member. */
+import { countVoters, effectiveQuota, verdictOf } from '@etcd-agent/etcd';
+import { classifyExpiry } from '@etcd-agent/pki';
+import { overdueBackups } from './backup-metrics.js';
+import { type MetricFacts, type Metrics, seconds } from './facts.js';
+import { certificateLifetimes } from './node-metrics.js';
+import { currentAssessment, isMemberExpected } from './observation.js';
+
+type Current = NonNullable<MetricFacts['assessment']>;
+
+const states = { healthy: 'ok', degraded: 'degraded', no_quorum: 'noQuorum' } as const;
+
+export function clusterMetrics(facts: MetricFacts): Metrics {
+  const { spec, assessment, now } = facts;
+  const current = currentAssessment(facts);
+  const health = current && clusterHealth(facts, current);
+  const { own, cluster } = current?.observed ?? {};
+  const status = current?.observation.endpoints.find(({ node }) => node === spec.node)?.status;
+  const peers =
+    current?.observed.peers.filter(({ node }) => !current.observed.me.unwanted.includes(node)) ?? [];
+  return {
+    observation_timestamp_seconds: [
+      'When the agent last observed the cluster.',
+      seconds(assessment && now.getTime() - assessment.ageMs),
+    ],
+    observation_age_seconds: ['Time since the agent last observed the cluster.', seconds(assessment?.ageMs)],
+    member_expected: ['Whether this node should run a member.', isMemberExpected(facts)],
+    member_healthy: [
+      'Whether the local member serves linearizable reads.',
+      current && serves(current, spec.node),
+    ],
+    member_leader: [
+      'Whether the local member is the leader.',
+      own && own.kind === 'answers' && own.leader === own.memberId,
+    ],
+    member_learner: [
+      'Whether the local member is a learner.',
+      own && own.kind === 'answers' && own.isLearner,
+    ],
+    cluster_health: [
+      'The health of the cluster as this agent sees it. Exactly one state is 1.',
+      Object.entries(states).map(([state, verdict]) => [{ state }, health && health.verdict === verdict]),
+    ],
+    cluster_voters: ['Number of voting members.', health?.counts.voters],
+    cluster_voters_healthy: [
+      'Number of voting members that serve linearizable reads.',
+      health?.counts.healthy,
+    ],
+    cluster_failures_tolerated: [
+      'Number of further voters that can fail without a loss of quorum.',
+      health?.counts.tolerates,
+    ],
+    peer_agent_up: [
+      "Whether the other node's agent responds to this agent.",
+      peers.map(({ node, kind }) => [{ peer: node }, kind === 'up']),
+    ],
+    peer_member_healthy: [
+      "Whether the other node's member serves linearizable reads to this agent.",
+      peers.map(({ node }) => [{ peer: node }, serves(current!, node)]),
+    ],
+    alarm_active: [
+      'Whether the etcd alarm is active.',
+      ['NOSPACE', 'CORRUPT'].map((alarm) => [
+        { alarm },
+        cluster && cluster.kind === 'known' && cluster.alarms.some(({ type }) => type === alarm),
+      ]),
+    ],
+    database_size_bytes: [
+      "Size of the local member's database file, which counts toward the quota.",
+      status?.dbSizeBytes,
+    ],
+    database_in_use_bytes: [
+      "The part of the local member's database that is in use.",
+      status?.dbSizeInUseBytes,
+    ],
+    database_quota_bytes: ['The configured database quota.', current && effectiveQuota(spec.etcd)],
+    clock_offset_seconds: [
+      "The other node's clock minus this node's clock.",
+      facts.offsets.map(({ peer, offsetMs }) => [{ peer }, seconds(offsetMs)]),
+    ],
+  };
+}
+
+/** Applies the definition of health that `coordinator status` uses to what this agent knows. */
+function clusterHealth(facts: MetricFacts, current: Current) {
+  const { cluster, peers, me } = current.observed;
+  const wanted = facts.spec.agents.map(({ name }) => name).filter((name) => !me.unwanted.includes(name));
+  const health = (isHealthy: boolean) => (isHealthy ? 'healthy' : 'unhealthy');
+  // Without a member list, for example while it changes, every node counts as a voter.
+  const members =
+    cluster.kind === 'known'
+      ? cluster.members.map(({ id, node, role }) => ({
+          node,
+          role,
+          health: health(cluster.healthy.includes(id)),
+        }))
+      : wanted.map((node) => ({ node, role: 'voter', health: health(serves(current, node)) }));
+  const counts = countVoters(wanted.length, members);
+  const verdict = verdictOf({
+    bootstrapped: true,
+    counts,
+    anyAnswers: true,
+    allAgents: peers.every(({ node, kind }) => kind === 'up' || !wanted.includes(node)),
+    missing: wanted.filter((name) => !members.some(({ node, role }) => node === name && role === 'voter'))
+      .length,
+    alarms: cluster.kind === 'known' ? cluster.alarms : [],
+    snapshotsOverdue: Object.values(overdueBackups(facts)).includes(true),
+    certificateEnds: [...certificateLifetimes(facts).values()].some((life) =>
+      ['urgent', 'expired'].includes(classifyExpiry(life, facts.now)),
+    ),
+  });
+  return { counts, verdict };
+}
+
+function serves({ observation, observed }: Current, name: string): boolean {
+  const endpoint = observation.endpoints.find(({ node }) => node === name);
+  // etcd can deny the status request and still serve the read.
+  const clusterId = endpoint?.status?.clusterId ?? observed.me.clusterId;
+  return endpoint?.list !== undefined && clusterId === observed.me.clusterId;
+}
