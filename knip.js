@@ -41,7 +41,7 @@ export default {
         'selinux/main.ts',
         'worlds/browser/{install,screenshot}.ts',
         'worlds/careless/main.ts',
-        'worlds/{kubernetes,legacy,s3,userland}/install.ts',
+        'worlds/{kubernetes,legacy,prometheus,s3,userland}/install.ts',
       ],
       project: ['**/*.ts'],
     },

@@ -30,6 +30,10 @@ await runScript(async () => {
     await prepare();
     await runInTerminal(process.execPath, ['test/dist/worlds/browser/install.js']);
   }
+  if (chosen.length === 0 || chosen.some((word) => word.includes('prometheus'))) {
+    await prepare();
+    await runInTerminal(process.execPath, ['test/dist/worlds/prometheus/install.js']);
+  }
   if (chosen.length > 0) return runChosen(chosen);
   return runWhole({
     run: 'all',

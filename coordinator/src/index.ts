@@ -18,6 +18,9 @@ export const uiServer = async () => ({
 /** Lazily loads sample documents, for tests of the page without a cluster. */
 export const liveSamples = async () => (await import('./testing/live-samples.js')).liveSamples;
 
+/** Lazily loads the generator of the Prometheus files, so that their rules can be tested without a cluster. */
+export const monitoringFiles = () => import('./operations/monitoring/plan/generated-files.js');
+
 export { silentContext } from './base/context.js';
 export type * from './cluster/live/document.js';
 export type * from './operations/rolling/core.js';

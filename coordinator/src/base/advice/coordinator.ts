@@ -30,7 +30,7 @@ export function pinArgument(typed: string, resolved: string): void {
   typedWords = wordsWith(typed, resolved);
 }
 
-/** Like `sameCommand`, but with another snapshot argument. */
+/** Like `sameCommand`, but with another value for one argument. */
 export function sameCommandWith(typed: string, other: string): string {
   return commandOf(wordsWith(typed, other), []);
 }
@@ -115,6 +115,7 @@ export const commandsUsingState = [
   'install',
   'member',
   'migrate',
+  'monitoring',
   'node',
   'quota',
   'rebuild',

@@ -24,6 +24,7 @@ import { linkRefusals } from './refusals/link.js';
 import { liveRefusals } from './refusals/live.js';
 import { memberRefusals } from './refusals/members.js';
 import { migrateRefusals } from './refusals/migrate.js';
+import { monitoringRefusals } from './refusals/monitoring.js';
 import { playgroundRefusals } from './refusals/playground.js';
 import { recoveryRefusals } from './refusals/recovery.js';
 import { rehearsalRefusals } from './refusals/rehearsal.js';
@@ -55,6 +56,7 @@ export const refusals = {
   ...liveRefusals,
   ...memberRefusals,
   ...migrateRefusals,
+  ...monitoringRefusals,
   ...playgroundRefusals,
   ...recoveryRefusals,
   ...rehearsalRefusals,

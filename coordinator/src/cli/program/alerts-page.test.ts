@@ -1,0 +1,27 @@
+/** Checks docs/alerts.md against the exported rules. */
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { ruleFile } from '../../operations/monitoring/plan/rules.js';
+import { commandLinePattern, commandUsageError } from '../../testing/named-commands.js';
+
+const page = readFileSync(new URL('../../../../docs/alerts.md', import.meta.url), 'utf8');
+const sections = new Map(
+  [...page.matchAll(/^### (\w+)\n([^#].*\n|\n)*/gm)].map(([text, heading]) => [heading!.toLowerCase(), text]),
+);
+const { rules } = ruleFile('prod').groups[0]!;
+
+it('has no section for an alert that does not exist', () => {
+  expect([...sections.keys()].sort()).toEqual(rules.map(({ alert }) => alert.toLowerCase()).sort());
+});
+
+it.each(rules)('$alert links to a section with its severity, its delay and valid commands', (rule) => {
+  const [file, anchor] = rule.annotations.runbook_url.split('#');
+  expect(file).toMatch(/\/alerts\.md$/);
+  const section = sections.get(anchor!)!;
+  expect(section.toLowerCase()).toContain(`${rule.labels.severity} after \`${rule.for}\``);
+  const commands = (section.match(/^ {4}.*$/gm) ?? []).flatMap(
+    (line) => line.match(commandLinePattern) ?? [],
+  );
+  expect(commands).not.toEqual([]);
+  expect(commands.flatMap((line) => commandUsageError(line) ?? [])).toEqual([]);
+});

@@ -1,0 +1,118 @@
+/** Writes the files with which Prometheus and Grafana monitor the cluster. */
+import { createHash } from 'node:crypto';
+import { resolve } from 'node:path';
+import { readCertificate } from '@etcd-agent/pki';
+import type { CommandContext } from '../../base/context.js';
+import { agentLevels } from '../../cluster/core/agent-level.js';
+import { requireBootstrappedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
+import { openCluster } from '../../cluster/core/open-cluster.js';
+import { requireAgents } from '../../cluster/core/plan/require-agents.js';
+import { defaultMonitorName, issueMonitor, monitorAuthority } from '../../store/ca/monitor.js';
+import type { Change, Scope, Steps } from '../runner/change.js';
+import {
+  type ExistingFile,
+  inspectDirectory,
+  readExisting,
+  writeExported,
+  writeManifest,
+} from './export-directory.js';
+import { readMonitorFiles, replaceMonitorFiles } from './monitor-files.js';
+import { generatedFiles } from './plan/generated-files.js';
+import {
+  type ExportOptions,
+  type FileFacts,
+  type FilesPlan,
+  planFiles,
+  previousExport,
+  resolveOptions,
+} from './plan/plan-export.js';
+
+type Observed = Awaited<ReturnType<typeof observe>>;
+
+interface Exported {
+  /** The monitor certificate that is now in the directory. */
+  readonly certificate: string;
+  readonly movedAside: readonly string[];
+}
+
+export function exportChange(
+  { stateDir }: CommandContext,
+  typed: string,
+  options: ExportOptions,
+): Change<Observed, FilesPlan, Exported> {
+  const directory = resolve(typed);
+  return {
+    action: 'monitoring export',
+    observe: (scope) => observe(scope, stateDir, typed, options),
+    plan: ({ levels, files, previous }) => {
+      requireAgents(levels, 7, 'monitoring with Prometheus');
+      return planFiles(files, previous?.digests);
+    },
+    outline: (_plan, { monitor, name }) => ({
+      steps: [
+        `write the monitoring files to ${directory}`,
+        ...(monitor.isUsable ? [] : [`issue the certificate monitor/${name}`]),
+      ],
+    }),
+    execute: write,
+    audit: ({ certificate }) => ({ after: { directory, serial: readCertificate(certificate).serial } }),
+  };
+}
+
+async function observe(scope: Scope, stateDir: string, typed: string, given: ExportOptions) {
+  const directory = resolve(typed);
+  const cluster = await openCluster(stateDir);
+  const { state, topology } = cluster;
+  const previous = previousExport(typed, await inspectDirectory(directory), topology.name);
+  const options = resolveOptions(given, previous?.options);
+  const name = options.name ?? defaultMonitorName;
+  const nodes = wantedNodes(cluster.nodeAddresses, await requireBootstrappedRecord(cluster));
+  const generated = generatedFiles({
+    cluster: topology.name,
+    nodes,
+    authority: await monitorAuthority(state),
+    hostDirectory: options.path === '.' ? undefined : options.path?.replace(/\/+$/, ''),
+    docsUrl: options.docsUrl,
+  });
+  const existing = new Map<string, ExistingFile | undefined>();
+  const files: FileFacts[] = [];
+  for (const [file, text] of generated) {
+    const found = await readExisting(directory, file);
+    existing.set(file, found);
+    files.push({
+      name: file,
+      text,
+      digest: sha256(text),
+      existing: found && { digest: sha256(found.text), isLink: found.isLink },
+    });
+  }
+  const monitor = await readMonitorFiles(state, directory, name);
+  const levels = await agentLevels(await scope.agents(cluster, nodes));
+  return { directory, cluster, nodes, previous, options, name, existing, files, monitor, levels };
+}
+
+async function write(
+  { files, digests }: FilesPlan,
+  { directory, cluster: { state, topology }, options, name, existing, monitor }: Observed,
+  operation: Steps,
+): Promise<Exported> {
+  // The manifest is first, so that an interrupted run is recognized. The certificate is last, so that none is issued
+  // for a directory that cannot be written.
+  await operation.step('write the configuration', async () => {
+    await writeManifest(directory, { cluster: topology.name, options, digests });
+    for (const { name: file, text, action } of files) {
+      if (action === 'edited') await writeExported(directory, `${file}.new`, text);
+      else if (action !== 'unchanged') await writeExported(directory, file, text, existing.get(file));
+    }
+  });
+  if (monitor.isUsable) return { certificate: monitor.certificate!.text, movedAside: [] };
+  return operation.step('issue the certificate', async () => {
+    const issued = await issueMonitor(state, topology.name, name, new Date());
+    const movedAside = await replaceMonitorFiles(directory, monitor, issued, operation.id);
+    return { certificate: issued.certificate, movedAside };
+  });
+}
+
+function sha256(text: string): string {
+  return createHash('sha256').update(text).digest('hex');
+}

@@ -1,0 +1,124 @@
+/**
+ * Alerts on quorum, members and agents. A rolling change keeps the cluster degraded for as long as it runs, so no rule
+ * alerts on the number of healthy members. Each member has its own timer instead.
+ */
+import { type Alert, lines, type Selectors } from './alert.js';
+
+export function availabilityAlerts({ agent, agentUp, inCluster }: Selectors): Alert[] {
+  // An agent in a minority partition reports no quorum, so one agent that sees a quorum outweighs the others.
+  const quorum = `max by (etcd_cluster) (${agent('cluster_health', 'state!="no_quorum"')})`;
+  // The peers' reports cover a host whose agent is down.
+  const memberDown = lines(
+    'max by (etcd_cluster, node) (',
+    `  ${agent('member_healthy')}`,
+    `  or label_replace(${agent('peer_member_healthy')}, "node", "$1", "peer", "(.+)")`,
+    ') == 0',
+  );
+  const downAndUnattended = lines(
+    memberDown,
+    `and on (etcd_cluster) ${quorum} == 1`,
+    `unless on (etcd_cluster) ${agent('healing_paused')} == 1`,
+  );
+  const planned = (window: string) => `max_over_time(${agent('planned_change_in_progress')}[${window}]) == 1`;
+  const repairing = (window: string) => `max_over_time(${agent('repair_in_progress')}[${window}]) == 1`;
+  const alarm = (type: string) => `max by (etcd_cluster) (${agent('alarm_active', `alarm="${type}"`)}) == 1`;
+
+  return [
+    {
+      name: 'EtcdNoQuorum',
+      severity: 'critical',
+      for: '30s',
+      summary: 'the cluster has no quorum and cannot accept writes',
+      // A cluster of one or two members loses its quorum during every restart.
+      expr: lines(
+        `${quorum} == 0`,
+        'unless on (etcd_cluster) (',
+        `  ${agent('cluster_voters')} < 3`,
+        `  and on (etcd_cluster) ${planned('1m')}`,
+        `  and on (etcd_cluster) max_over_time(${agent('cluster_health', 'state!="no_quorum"')}[5m]) == 1`,
+        ')',
+      ),
+    },
+    {
+      name: 'EtcdClusterUnreachable',
+      severity: 'critical',
+      for: '3m',
+      summary: 'no agent reports the health of the cluster',
+      expr: `absent(${agent('cluster_health', inCluster)})`,
+    },
+    {
+      name: 'EtcdMemberDown',
+      severity: 'critical',
+      for: '5m',
+      summary: 'the member on {{ $labels.node }} is down, and no repair or planned change is in progress',
+      expr: lines(
+        downAndUnattended,
+        `unless on (etcd_cluster) ${planned('2m')}`,
+        `unless on (etcd_cluster, node) ${repairing('2m')}`,
+      ),
+    },
+    {
+      name: 'EtcdMemberNotRecovering',
+      severity: 'critical',
+      for: '30m',
+      summary:
+        'the member on {{ $labels.node }} is still down after 30 minutes of a repair or planned change',
+      // The window is longer than EtcdMemberDown's window and delay together, so intermittent attempts cannot evade both.
+      expr: lines(
+        downAndUnattended,
+        'and on (etcd_cluster) (',
+        `  ${repairing('10m')}`,
+        `  or ${planned('10m')}`,
+        ')',
+      ),
+    },
+    {
+      name: 'EtcdDatabaseFull',
+      severity: 'critical',
+      for: '5m',
+      summary: 'the NOSPACE alarm is active, and etcd rejects writes',
+      expr: alarm('NOSPACE'),
+    },
+    {
+      name: 'EtcdDataCorrupt',
+      severity: 'critical',
+      for: '5m',
+      summary: 'the CORRUPT alarm is active, and etcd rejects requests',
+      expr: alarm('CORRUPT'),
+    },
+    {
+      name: 'EtcdAgentDown',
+      severity: 'warning',
+      for: '10m',
+      summary: 'the agent on {{ $labels.node }} is down or does not report the health of its member',
+      // An agent omits `member_healthy` if its healing loop is stuck.
+      expr: lines(
+        `max by (etcd_cluster, node) (${agentUp})`,
+        `unless on (etcd_cluster, node) ${agent('member_healthy')}`,
+        `unless on (etcd_cluster, node) ${agent('member_expected')} == 0`,
+        `unless on (etcd_cluster, node) ${memberDown}`,
+        `and on (etcd_cluster) ${agent('cluster_health')}`,
+      ),
+    },
+    {
+      name: 'EtcdPeerUnreachable',
+      severity: 'warning',
+      for: '10m',
+      summary: '{{ $labels.node }} cannot reach {{ $labels.peer }}, although both are running',
+      expr: lines(
+        `min by (etcd_cluster, node, peer) (${agent('peer_agent_up')} * ${agent('peer_member_healthy')}) == 0`,
+        `and on (etcd_cluster, peer) label_replace(${agent('member_healthy')} == 1, "peer", "$1", "node", "(.+)")`,
+      ),
+    },
+    {
+      name: 'EtcdNodeNotScraped',
+      severity: 'warning',
+      for: '1h',
+      summary: '{{ $labels.node }} is missing from the Prometheus targets',
+      expr: lines(
+        `max by (etcd_cluster, node) (label_replace(${agent('peer_agent_up')}, "node", "$1", "peer", "(.+)"))`,
+        `unless on (etcd_cluster, node) ${agentUp}`,
+      ),
+    },
+  ];
+}

@@ -1,0 +1,106 @@
+/** Generates the Grafana dashboard. It is the same for every cluster, which a variable selects. */
+import { graph, type Panel, stat } from './panels.js';
+
+const inCluster = '{etcd_cluster="$cluster"}';
+const agent = (metric: string) => `etcd_agent_${metric}${inCluster}`;
+const rate = (metric: string) => `rate(${metric}${inCluster}[$__rate_interval])`;
+const inState = (state: string) =>
+  `max(etcd_agent_cluster_health{etcd_cluster="$cluster", state="${state}"})`;
+
+/** The panels of a row share its width equally. */
+const rows: readonly (readonly Panel[])[] = [
+  [
+    stat('Health', `2 * ${inState('healthy')} > 0 or ${inState('degraded')}`, {
+      colors: ['red', [1, 'orange'], [2, 'green']],
+      names: ['No quorum', 'Degraded', 'Healthy'],
+    }),
+    stat('Failures tolerated', `max(${agent('cluster_failures_tolerated')})`, {
+      colors: ['orange', [1, 'green']],
+    }),
+    stat('Nodes needing an operator', `sum(${agent('person_needed')})`, { colors: ['green', [1, 'red']] }),
+    stat('Repairs in 24 hours', `round(sum(increase(${agent('repairs_total')}[24h])))`, {
+      colors: ['text', [3, 'orange']],
+    }),
+    stat('Age of the newest snapshot', `min(${agent('snapshot_age_seconds')})`, {
+      unit: 's',
+      colors: ['text'],
+      noValue: 'None',
+    }),
+    stat('Next certificate expiry', `min(${agent('certificate_expiry_timestamp_seconds')}) - time()`, {
+      unit: 's',
+      colors: ['red', [30 * 86_400, 'text']],
+    }),
+  ],
+  [
+    graph('Voters', 'none', {
+      healthy: `max(${agent('cluster_voters_healthy')})`,
+      'needed for quorum': `floor(max(${agent('cluster_voters')}) / 2) + 1`,
+    }),
+    graph('Leader', 'none', { '{{node}}': agent('member_leader') }),
+    graph('Agent activity', 'none', {
+      repairs: `sum(${agent('repair_in_progress')})`,
+      'planned change': `max(${agent('planned_change_in_progress')})`,
+      paused: `max(${agent('healing_paused')})`,
+      'pending restarts': `sum(${agent('restart_pending')})`,
+    }),
+  ],
+  [
+    graph('Database size', 'bytes', {
+      '{{node}}': agent('database_size_bytes'),
+      'in use': `max(${agent('database_in_use_bytes')})`,
+      quota: `min(${agent('database_quota_bytes')})`,
+    }),
+    graph('Raft proposals', 'ops', {
+      committed: `max(${rate('etcd_server_proposals_committed_total')})`,
+      failed: `sum(${rate('etcd_server_proposals_failed_total')})`,
+    }),
+    graph('WAL sync, 99th percentile', 's', {
+      '{{node}}': `histogram_quantile(0.99, ${rate('etcd_disk_wal_fsync_duration_seconds_bucket')})`,
+    }),
+  ],
+  [
+    graph('Free space on the fullest disk', 'percentunit', {
+      '{{node}}': `min by (node) (${agent('host_filesystem_available_bytes')} / ${agent('host_filesystem_size_bytes')})`,
+    }),
+    graph('Available memory', 'bytes', { '{{node}}': agent('host_memory_available_bytes') }),
+    graph('Load per CPU', 'none', { '{{node}}': `${agent('host_load1')} / ${agent('host_cpus')}` }),
+  ],
+];
+
+const gridColumns = 24;
+const datasource = { type: 'prometheus', uid: `\${datasource}` };
+
+export function dashboard() {
+  const placed = rows.flatMap((row, index) => {
+    const y = rows.slice(0, index).reduce((sum, above) => sum + above[0]!.height, 0);
+    const w = gridColumns / row.length;
+    return row.map(({ height, model }, column) => ({
+      ...model,
+      gridPos: { x: column * w, y, w, h: height },
+    }));
+  });
+  return {
+    uid: 'etcd-agent',
+    title: 'etcd clusters',
+    tags: ['etcd'],
+    schemaVersion: 39,
+    graphTooltip: 1,
+    refresh: '30s',
+    time: { from: 'now-6h', to: 'now' },
+    templating: {
+      list: [
+        { name: 'datasource', label: 'Data source', type: 'datasource', query: 'prometheus' },
+        {
+          name: 'cluster',
+          label: 'Cluster',
+          type: 'query',
+          datasource,
+          query: 'label_values(etcd_agent_build_info, etcd_cluster)',
+          refresh: 2,
+          sort: 1,
+        },
+      ],
+    },
+    panels: placed.map((panel, index) => ({ id: index + 1, datasource, ...panel })),
+  };
+}

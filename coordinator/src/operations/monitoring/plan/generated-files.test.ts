@@ -1,0 +1,34 @@
+import { expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { dashboard } from './dashboard.js';
+import { generatedFiles } from './generated-files.js';
+
+it('writes IPv4 addresses, IPv6 addresses and DNS names as targets', () => {
+  const nodes = ['192.0.2.1', '2001:db8::1', 'etcd.example'].map((address) => ({
+    name: '1',
+    address,
+    agentPort: 2400,
+  }));
+  const files = generatedFiles({ cluster: 'null', nodes, authority: '' });
+  expect(JSON.parse(files.get('targets.json')!)).toEqual(
+    ['192.0.2.1:2400', '[2001:db8::1]:2400', 'etcd.example:2400'].map((target) => ({
+      targets: [target],
+      labels: { etcd_cluster: 'null', node: '1' },
+    })),
+  );
+});
+
+it('keeps special characters in a path as text', () => {
+  const hostDirectory = `/etc/it's: "a" #1`;
+  const files = generatedFiles({ cluster: 'prod', nodes: [], authority: '', hostDirectory });
+  expect(parse(files.get('scrape.yml')!).scrape_configs[1].tls_config.ca_file).toBe(
+    `${hostDirectory}/ca.pem`,
+  );
+});
+
+it('fills the dashboard grid without gaps or overlaps', () => {
+  const cells = dashboard().panels.flatMap(({ gridPos: { x, y, w, h } }) =>
+    Array.from({ length: w * h }, (_, index) => (y + Math.floor(index / w)) * 24 + x + (index % w)),
+  );
+  expect(cells.sort((a, b) => a - b)).toEqual(cells.map((_, index) => index));
+});

@@ -1,0 +1,26 @@
+/** Assembles the Prometheus rule file. Its rules select one cluster, so several clusters' files can be loaded together. */
+import { selectorsOf } from './alert.js';
+import { availabilityAlerts } from './availability-alerts.js';
+import { jobsOf, scrapeInterval } from './scrape-config.js';
+import { expiryAlerts, healingAlerts, resourceAlerts } from './upkeep-alerts.js';
+
+/** Where the coordinator's package installs docs/alerts.md. */
+const installedDocs = 'file:///usr/share/doc/etcd-coordinator/alerts.md';
+
+export function ruleFile(cluster: string, docsUrl = installedDocs) {
+  const selectors = selectorsOf(cluster);
+  const alerts = [availabilityAlerts, healingAlerts, expiryAlerts, resourceAlerts].flatMap((define) =>
+    define(selectors),
+  );
+  const rules = alerts.map((alert) => ({
+    alert: alert.name,
+    expr: alert.expr,
+    for: alert.for,
+    labels: { severity: alert.severity },
+    annotations: {
+      summary: `etcd cluster {{ $labels.etcd_cluster }}: ${alert.summary}`,
+      runbook_url: `${docsUrl}#${alert.name.toLowerCase()}`,
+    },
+  }));
+  return { groups: [{ name: jobsOf(cluster).agent, interval: scrapeInterval, rules }] };
+}

@@ -1,0 +1,140 @@
+/** Alerts on conditions that lead to an outage or to data loss if they are ignored. */
+import { type Alert, latest, lines, type Selectors } from './alert.js';
+
+/** These waits have their own alerts. */
+const reportedElsewhere = 'quorumLost|hostSilent|noSpace|corruptAlarm|rolledBack';
+
+export function healingAlerts({ agent }: Selectors): Alert[] {
+  return [
+    {
+      name: 'EtcdRepairBlocked',
+      severity: 'warning',
+      for: '10m',
+      summary: 'the agent on {{ $labels.node }} needs an operator ({{ $labels.rule }})',
+      expr: lines(
+        `max by (etcd_cluster, node, rule) (${agent('repair_blocked', 'needs_person="true"', `rule!~"${reportedElsewhere}"`)}) == 1`,
+        `unless on (etcd_cluster, node) ${agent('healing_paused')} == 1`,
+      ),
+    },
+    {
+      name: 'EtcdRepeatedRepairs',
+      severity: 'warning',
+      for: '5m',
+      summary: 'the member on {{ $labels.node }} was rebuilt {{ $value }} times in 24 hours',
+      // `increase` extrapolates, so its result is not a whole number.
+      expr: `round(sum by (etcd_cluster, node) (increase(${agent('repairs_total')}[24h]))) >= 3`,
+    },
+    {
+      name: 'EtcdHealingPaused',
+      severity: 'warning',
+      for: '4h',
+      summary: 'automatic repair has been paused for more than 4 hours',
+      expr: `max by (etcd_cluster) (${latest(agent('healing_paused'))}) == 1`,
+    },
+    {
+      name: 'EtcdChangeRolledBack',
+      severity: 'warning',
+      for: '10m',
+      summary: 'the agent on {{ $labels.node }} rolled back a configuration change',
+      expr: `${latest(agent('rolled_back'))} == 1`,
+    },
+    {
+      name: 'EtcdRestartPending',
+      severity: 'warning',
+      for: '24h',
+      summary: 'the member on {{ $labels.node }} has needed a restart for more than 24 hours',
+      expr: `${latest(agent('restart_pending'))} == 1`,
+    },
+  ];
+}
+
+export function expiryAlerts({ agent }: Selectors): Alert[] {
+  const expiry = latest(agent('certificate_expiry_timestamp_seconds'));
+  const urgent = latest(agent('certificate_renewal_timestamp_seconds'));
+  const overdue = (location: string) =>
+    `max by (etcd_cluster) (${agent('snapshot_overdue', `location="${location}"`)}) == 1`;
+  return [
+    {
+      name: 'EtcdCertificateExpiring',
+      severity: 'warning',
+      for: '15m',
+      summary: 'the {{ $labels.certificate }} certificate expires in {{ $value | humanizeDuration }}',
+      expr: `min by (etcd_cluster, certificate) (${expiry} - time() and ${urgent} < time())`,
+    },
+    {
+      name: 'EtcdCertificateExpiryImminent',
+      severity: 'critical',
+      for: '15m',
+      summary: 'the {{ $labels.certificate }} certificate is about to expire or has expired',
+      // A fraction of the warning period also suits short-lived certificates.
+      expr: `min by (etcd_cluster, certificate) (${expiry} - time() < (${expiry} - ${urgent}) / 4)`,
+    },
+    {
+      name: 'EtcdSnapshotOverdue',
+      severity: 'warning',
+      for: '15m',
+      summary: 'no scheduled snapshot has succeeded for two intervals',
+      expr: overdue('local'),
+    },
+    {
+      name: 'EtcdUploadOverdue',
+      severity: 'warning',
+      for: '15m',
+      summary: 'snapshot uploads have been failing for two intervals',
+      expr: overdue('offsite'),
+    },
+  ];
+}
+
+export function resourceAlerts({ agent, etcd }: Selectors): Alert[] {
+  return [
+    {
+      name: 'EtcdQuotaNearlyFull',
+      severity: 'warning',
+      for: '15m',
+      summary: 'the database uses {{ $value | humanizePercentage }} of its quota',
+      // Automatic maintenance starts at 80%.
+      expr: `max by (etcd_cluster) (${agent('database_size_bytes')} / ${agent('database_quota_bytes')}) > 0.85`,
+    },
+    {
+      name: 'EtcdDiskNearlyFull',
+      severity: 'warning',
+      for: '15m',
+      summary: 'a disk on {{ $labels.node }} has only {{ $value | humanizePercentage }} free',
+      // The volumes often share a file system, so each node has one alert.
+      expr: `min by (etcd_cluster, node) (${agent('host_filesystem_available_bytes')} / ${agent('host_filesystem_size_bytes')}) < 0.1`,
+    },
+    {
+      name: 'EtcdHostMemoryLow',
+      severity: 'warning',
+      for: '15m',
+      summary: '{{ $labels.node }} has only {{ $value | humanizePercentage }} of its memory available',
+      expr: `${agent('host_memory_available_bytes')} / ${agent('host_memory_total_bytes')} < 0.05`,
+    },
+    {
+      name: 'EtcdClockSkew',
+      severity: 'warning',
+      for: '15m',
+      summary: 'the clocks of two hosts differ by {{ $value | humanizeDuration }}',
+      expr: `max by (etcd_cluster) (abs(${agent('clock_offset_seconds')})) > 5`,
+    },
+    {
+      name: 'EtcdSlowDisk',
+      severity: 'warning',
+      for: '15m',
+      summary: '1% of the WAL syncs on {{ $labels.node }} take longer than {{ $value | humanizeDuration }}',
+      expr: `histogram_quantile(0.99, rate(${etcd('etcd_disk_wal_fsync_duration_seconds_bucket')}[5m])) > 0.25`,
+    },
+    {
+      name: 'EtcdFrequentElections',
+      severity: 'warning',
+      for: '5m',
+      summary: 'the leader changed {{ $value }} times in 15 minutes',
+      // A rolling change transfers leadership, and those transfers stay in the 15-minute window after it ends.
+      expr: lines(
+        `round(max by (etcd_cluster) (increase(${etcd('etcd_server_leader_changes_seen_total')}[15m]))) >= 5`,
+        `unless on (etcd_cluster) max_over_time(${agent('planned_change_in_progress')}[16m]) == 1`,
+      ),
+    },
+  ];
+}

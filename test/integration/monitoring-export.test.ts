@@ -1,0 +1,120 @@
+/** `monitoring export` can be repeated, and never destroys a file that it did not write. */
+import {
+  appendFileSync,
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, expect, test } from 'vitest';
+import { pasteNext } from '../support/advice.js';
+import { expectEnd, fingerprint, type TestCluster, testCluster, workspace } from '../support/index.js';
+
+let cluster: TestCluster;
+let home: string;
+let dir: string;
+
+beforeAll(async () => {
+  home = workspace('export');
+  dir = join(home, 'prod');
+  cluster = await testCluster();
+  await cluster.prepare();
+  expectEnd(await cluster.coordinator(['monitoring', 'export', dir]), 1);
+  expectEnd(await cluster.bootstrap(), 0);
+  return () => cluster.close();
+});
+
+test('a mistyped directory or option changes nothing, and the advice works', async () => {
+  const other = join(home, 'prometheus');
+  mkdirSync(other);
+  writeFileSync(join(other, 'prometheus.yml'), 'mine');
+  const before = fingerprint(home);
+  const attempt = (...args: string[]) => cluster.coordinator(['monitoring', 'export', ...args]);
+  for (const args of [
+    [''],
+    [join(home, 'no', 'such')],
+    [join(other, 'prometheus.yml')],
+    [dir, '--path', 'etc'],
+  ])
+    expectEnd(await attempt(...args), 2);
+  const refused = await attempt(other);
+  expectEnd(refused, 6);
+  expect(fingerprint(home)).toEqual(before);
+  expect((await cluster.must(['certs', 'list'])).stdout).not.toContain('monitor/');
+  expectEnd(await pasteNext(refused, '--name', 'advised'), 0);
+  expect(read('prometheus.yml', other)).toBe('mine');
+});
+
+test('a second export keeps the certificate and the options', async () => {
+  const first = await exportFiles(
+    '--path',
+    '/etc/prometheus/etcd/',
+    '--docs-url',
+    'https://wiki.example/etcd',
+  );
+  expect(first.changes).toHaveLength(8);
+  expect(statSync(join(dir, 'monitor-key.pem')).mode & 0o777).toBe(0o600);
+  expect(read('scrape.yml')).toContain('/etc/prometheus/etcd/monitor-key.pem');
+  expect(read('rules.yml')).toContain('https://wiki.example/etcd#etcdnoquorum');
+  expect(await exportFiles()).toMatchObject({ changed: false, changes: [], serial: first.serial });
+});
+
+test('an edited file is kept, and the generated version is written next to it', async () => {
+  appendFileSync(join(dir, 'rules.yml'), '# mine\n');
+  const result = await exportFiles('--docs-url', 'https://wiki.example/moved', '--path', '.');
+  expect(result.changes).toEqual(['scrape.yml updated', 'rules.yml edited']);
+  expect(result.warnings).toHaveLength(1);
+  expect(read('rules.yml')).toContain('# mine');
+  expect(read('rules.yml.new')).toContain('/moved#');
+  writeFileSync(join(dir, 'rules.yml'), read('rules.yml.new'));
+  expect((await exportFiles()).changes).toEqual([]);
+});
+
+test('a revoked certificate is replaced, and the key keeps its permissions', async () => {
+  const { serial } = await exportFiles();
+  const key = read('monitor-key.pem');
+  chmodSync(join(dir, 'monitor-key.pem'), 0o640);
+  await cluster.must(['certs', 'revoke', serial, '--yes']);
+  const result = await exportFiles();
+  expect(result).toMatchObject({ changes: ['monitor.pem updated', 'monitor-key.pem updated'], warnings: [] });
+  expect(result.serial).not.toBe(serial);
+  expect(read('monitor-key.pem')).not.toBe(key);
+  expect(statSync(join(dir, 'monitor-key.pem')).mode & 0o777).toBe(0o640);
+});
+
+test('an unknown key is moved aside', async () => {
+  writeFileSync(join(dir, 'monitor-key.pem'), 'another key');
+  expect((await exportFiles()).warnings).toHaveLength(1);
+  const saved = readdirSync(dir).filter((name) => name.includes('.saved-'));
+  expect(saved.map((name) => read(name))).toEqual(['another key']);
+  expect(existsSync(join(dir, 'monitor-key.pem'))).toBe(true);
+});
+
+test('after a member is removed, only the targets change', async () => {
+  await cluster.must(['member', 'remove', 'etcd2', '--yes']);
+  expect((await exportFiles()).changes).toEqual(['targets.json updated']);
+  const groups = JSON.parse(read('targets.json')) as { labels: { node: string } }[];
+  expect(groups.map(({ labels }) => labels.node)).toEqual(['etcd0', 'etcd1']);
+});
+
+function read(name: string, directory = dir): string {
+  return readFileSync(join(directory, name), 'utf8');
+}
+
+async function exportFiles(...options: string[]) {
+  const { stdout } = await cluster.must(['monitoring', 'export', dir, '-o', 'json', ...options]);
+  const { files, certificate, changed, warnings } = JSON.parse(stdout) as {
+    files: { path: string; action: string }[];
+    certificate: { serial: string };
+    changed: boolean;
+    warnings: string[];
+  };
+  const changes = files
+    .filter(({ action }) => action !== 'unchanged')
+    .map(({ path, action }) => `${path.slice(dir.length + 1)} ${action}`);
+  return { changes, changed, warnings, serial: certificate.serial };
+}

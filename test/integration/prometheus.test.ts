@@ -1,0 +1,191 @@
+/** A real Prometheus monitors a playground with the files of `monitoring export`, unchanged. */
+import { appendFileSync, readFileSync, renameSync } from 'node:fs';
+import { get } from 'node:https';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { beforeAll, describe, expect, test } from 'vitest';
+import {
+  etcdBinaries,
+  expectEnd,
+  type Outcome,
+  processesOf,
+  programs,
+  runProgram,
+  usualVersion,
+  waitFor,
+  workspace,
+} from '../support/index.js';
+import { thoroughTest } from '../support/thorough.js';
+import { prometheusUnavailable, promtool } from '../worlds/prometheus/programs.js';
+import { type Prometheus, startPrometheus } from '../worlds/prometheus/server.js';
+
+interface Rule {
+  readonly name: string;
+  readonly query: string;
+  readonly lastError?: string;
+  readonly health: string;
+  readonly alerts: readonly { state: string; labels: object; annotations: Record<string, string> }[];
+}
+
+const waitMsMax = 180_000;
+let playground: string;
+let exported: string;
+let prometheus: Prometheus;
+
+const title = 'Prometheus with the exported files';
+const unavailable = prometheusUnavailable();
+if (unavailable !== undefined) test.skip(`${title} (not run here: ${unavailable})`);
+else
+  describe(title, () => {
+    beforeAll(async () => {
+      const home = workspace('prometheus');
+      playground = join(home, 'playground');
+      exported = join(home, 'prometheus-host');
+      const up = [
+        'playground',
+        'up',
+        '--detach',
+        '--dir',
+        playground,
+        '--etcd',
+        etcdBinaries(usualVersion).etcd,
+      ];
+      expectEnd(await runProgram(programs.coordinator, up), 0);
+      await coordinator('monitoring', 'export', join(home, 'export'));
+      renameSync(join(home, 'export'), exported);
+      prometheus = await startPrometheus(join(exported, 'prometheus.yml'), join(home, 'storage'));
+      appendFileSync(join(playground, 'cluster.yaml'), 'snapshots: { every: 1h, minFreeBytes: 16MiB }\n');
+      await coordinator('apply', '-f', join(playground, 'cluster.yaml'), '--yes');
+    });
+
+    test('promtool accepts the configuration and a real scrape', async () => {
+      await promtool(['check', 'config', '--lint-fatal', join(exported, 'prometheus.yml')]);
+      const scraped = await scrape();
+      expect(scraped).toContain('etcd_agent_member_healthy');
+      await promtool(['check', 'metrics'], { stdin: scraped });
+    });
+
+    test('a rolling restart fires no alert', async () => {
+      await waitFor(
+        'a first scrape',
+        async () => (await prometheus.query('up == 1')).length > 0,
+        waitMsMax,
+        500,
+      );
+      await coordinator('restart', '--yes');
+      await everyTargetIsScraped();
+      expect(await everFired()).toEqual([]);
+    });
+
+    thoroughTest('a repair fires no alert', async () => {
+      const wipe = ['playground', 'break', 'leader', '--wipe', '--dir', playground];
+      expectEnd(await runProgram(programs.coordinator, wipe), 0);
+      await everyTargetIsScraped();
+      expect(await everFired()).toEqual([]);
+    });
+
+    thoroughTest('scrapes continue through a CA rotation, without restarting Prometheus', async () => {
+      await coordinator('certs', 'rotate-ca', '--yes');
+      await everyTargetIsScraped();
+      await coordinator('monitoring', 'export', exported);
+      await everyTargetIsScraped();
+      await coordinator('certs', 'rotate-ca', '--finish', '--yes');
+      await everyTargetIsScraped();
+      expect(await everFired()).toEqual([]);
+    });
+
+    test('losing two hosts fires EtcdNoQuorum and no other alert', async () => {
+      const hasSnapshot = async () => (await prometheus.query('etcd_agent_snapshot_age_seconds')).length > 0;
+      await waitFor('the first snapshot, which the dashboard needs', hasSnapshot, waitMsMax, 500);
+      const lost = ['etcd1', 'etcd2'].flatMap((node) => processesOf(join(playground, node)));
+      expect(lost).toHaveLength(4);
+      for (const { pid } of lost) process.kill(pid, 'SIGKILL');
+      const firing = async () =>
+        (await rules()).flatMap(({ alerts }) => alerts).find(({ state }) => state === 'firing');
+      const alert = await waitFor('an alert', firing, waitMsMax, 500);
+      expect(alert.labels).toEqual({
+        alertname: 'EtcdNoQuorum',
+        etcd_cluster: 'playground',
+        severity: 'critical',
+      });
+      expect(alert.annotations.summary).toContain('playground');
+      await waitFor('the alert to be stored', async () => (await everFired()).length > 0);
+      expect(await everFired()).toEqual(['EtcdNoQuorum']);
+    });
+
+    test('every dashboard query returns data', async () => {
+      const { panels, templating } = JSON.parse(readFileSync(join(exported, 'dashboard.json'), 'utf8'));
+      const [, metric, label] = /^label_values\((\w+), (\w+)\)$/.exec(templating.list[1].query)!;
+      expect(await prometheus.get(`label/${label}/values?match[]=${metric}`)).toEqual(['playground']);
+      const queries = (panels as { targets: { expr: string }[] }[]).flatMap(({ targets }) =>
+        targets.map(({ expr }) =>
+          expr.replaceAll('$cluster', 'playground').replaceAll('$__rate_interval', '1m'),
+        ),
+      );
+      expect(queries.length).toBeGreaterThan(15);
+      for (const query of queries) {
+        // Like a graph, this covers the time before and after the outage.
+        const samples = await prometheus.query(`count_over_time(((${query}) >= 0)[30m:5s])`);
+        expect(samples, query).not.toEqual([]);
+      }
+      const health = queries[0]!;
+      expect((await prometheus.query(health))[0]?.value[1]).toBe('0');
+      expect((await prometheus.query(`max_over_time((${health})[30m:5s])`))[0]?.value[1]).toBe('2');
+    });
+
+    test('every rule evaluates, and every series that it selects exists', async () => {
+      const all = await rules();
+      expect(all.filter(({ health }) => health !== 'ok')).toEqual([]);
+      const selectors = new Set(all.flatMap(({ query }) => query.match(/\w+\{[^}]*\}/g) ?? []));
+      expect(selectors.size).toBeGreaterThan(25);
+      for (const selector of selectors) {
+        // This cluster has no uploads, and its only blocked repair is the lost quorum.
+        const present = selector
+          .replace('location="offsite"', 'location="local"')
+          .replace('rule!~', 'rule=~');
+        expect(await prometheus.query(`count_over_time(${present}[30m])`), present).not.toEqual([]);
+      }
+    });
+  });
+
+async function coordinator(...args: string[]): Promise<Outcome> {
+  const outcome = await runProgram(programs.coordinator, [
+    '--state',
+    join(playground, 'coordinator'),
+    ...args,
+  ]);
+  expectEnd(outcome, 0);
+  return outcome;
+}
+
+async function everyTargetIsScraped(): Promise<void> {
+  const scraped = `up == 1 and timestamp(up) > ${Date.now() / 1000}`;
+  await waitFor(
+    'six successful scrapes',
+    async () => (await prometheus.query(scraped)).length === 6,
+    waitMsMax,
+    500,
+  );
+}
+
+async function everFired(): Promise<string[]> {
+  const samples = await prometheus.query(
+    'count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[30m]))',
+  );
+  return samples.map(({ metric }) => metric.alertname!);
+}
+
+async function rules(): Promise<Rule[]> {
+  return (await prometheus.get<{ groups: { rules: Rule[] }[] }>('rules')).groups.flatMap(
+    (group) => group.rules,
+  );
+}
+
+function scrape(): Promise<string> {
+  const read = (name: string) => readFileSync(join(exported, name), 'utf8');
+  const tls = { ca: read('ca.pem'), cert: read('monitor.pem'), key: read('monitor-key.pem') };
+  const url = `https://${JSON.parse(read('targets.json'))[0].targets[0]}/metrics`;
+  return new Promise((resolve, reject) =>
+    get(url, tls, (response) => resolve(text(response))).on('error', reject),
+  );
+}

@@ -1,0 +1,32 @@
+/** Unpacks Debian 13's Prometheus. A failure is only a warning: the tests that need it are then skipped and named. */
+import { execFileSync } from 'node:child_process';
+import { renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { root } from '../../support/programs.js';
+import { prometheusHome, prometheusProgram, prometheusUnavailable } from './programs.js';
+
+/** Debian 12's Prometheus 2.42 lacks `scrape_config_files`. */
+const suite = 'trixie';
+
+if (prometheusUnavailable() !== undefined)
+  await installPrometheus().catch((error: Error) => {
+    process.stderr.write(`warning: cannot install Prometheus: ${error.message}\n`);
+  });
+
+async function installPrometheus(): Promise<void> {
+  const { ownArchive } = await import(join(root, 'scripts/setup/debian-mirror.mjs'));
+  const { openPackages } = await import(join(root, 'scripts/setup/debian-packages.mjs'));
+  const own: { uri: string } | undefined = ownArchive();
+  const uri = process.env.ETCD_AGENT_DEBIAN_MIRROR ?? own?.uri;
+  if (uri === undefined) throw new Error('this machine has no Debian mirror');
+  const debian = await openPackages([{ keyrings: [], ...own, uri, suite, components: ['main'] }]);
+  try {
+    const files: string = await debian.unpack(suite, ['prometheus', 'promtool']);
+    for (const name of ['prometheus', 'promtool'] as const)
+      execFileSync(prometheusProgram(name, files), ['--version'], { stdio: 'pipe' });
+    rmSync(prometheusHome, { recursive: true, force: true });
+    renameSync(files, prometheusHome);
+  } finally {
+    debian.close();
+  }
+}
