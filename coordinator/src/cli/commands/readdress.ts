@@ -28,7 +28,10 @@ export async function readdress(
     flags,
   );
   const { plan, observed, notes } = outcome;
-  if (outcome.kind === 'done') return restoredView(observed.cluster, outcome.result);
+  if (outcome.kind === 'done') {
+    const view = restoredView(observed.cluster, outcome.result);
+    return { ...view, notes: [...(view.notes ?? []), ...observed.monitoringNotes] };
+  }
   return {
     document: {
       kind: 'Apply',

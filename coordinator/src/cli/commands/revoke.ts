@@ -25,7 +25,7 @@ export async function certsRevoke(
   );
   const outcome = await runChange(context, change, { dryRun, yes });
   const {
-    plan: { name, serials },
+    plan: { name, serials, isMonitor },
     steps,
     notes,
   } = outcome;
@@ -45,7 +45,7 @@ export async function certsRevoke(
     notes: [
       ...failedAgentNotes(silent, 'does not enforce the revocation yet'),
       ...(silent.length === 0 ? [] : [`to send the revocation again: ${coordinator()} certs renew --due`]),
-      `established connections stay open; to close them: ${coordinator()} restart`,
+      ...(isMonitor ? [] : [`established connections stay open; to close them: ${coordinator()} restart`]),
       ...(operator
         ? [
             `earlier state exports contain the revoked key; to create a new export: ${coordinator()} state export FILE`,

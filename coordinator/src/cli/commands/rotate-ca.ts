@@ -7,6 +7,7 @@ import type { RotationRequest } from '../../operations/ca-rotation/plan/plan-rot
 import { RotationChange } from '../../operations/ca-rotation/rotation-change.js';
 import { redeploySteps } from '../../operations/clients/plan/deployment.js';
 import { numbered, resultOfChange, runChange } from '../../operations/runner/run-change.js';
+import { currentMonitors, exportCommand } from '../../store/ca/monitor.js';
 import { authoritiesOf } from '../../store/ca/plan/rotation-stages.js';
 
 export async function rotateCa(
@@ -26,6 +27,9 @@ export async function rotateCa(
     return { document: { ...document, outcome: 'planned', steps }, table: numbered(steps), notes };
   const behind = resultOfChange(outcome);
   const applications = behind.map(({ name }) => name);
+  const monitors = (await currentMonitors(outcome.observed.maintenance.cluster.state)).filter(
+    ({ isOnPreviousCa }) => isOnPreviousCa,
+  );
   const { action } = request;
   const overlaps = stages.includes('overlapping');
   const verbs = { rotate: 'rotated the', finish: 'removed the previous', abort: 'returned to the previous' };
@@ -53,6 +57,10 @@ export async function rotateCa(
             'warning: the CA from the aborted rotation issued certificates to these applications; etcd accepts that CA until they are revoked',
           ]
         : []),
+      ...monitors.map(
+        ({ label, name }) =>
+          `${label} needs a new certificate and CA file: ${coordinator()} ${exportCommand(name)}`,
+      ),
       ...(overlaps
         ? [`when every application has its new certificate files: ${coordinator()} certs rotate-ca --finish`]
         : []),

@@ -32,6 +32,7 @@ import { observeUploads, rehearseUploads, sendUploads, type UploadsObserved } fr
 import { checkWalMoves } from './check-wal-moves.js';
 import { certifyMoves, executeApply } from './execute-apply.js';
 import { certifyHardening, hardeningWarnings } from './harden-certificates.js';
+import { monitoringNotes } from './monitoring-notes.js';
 import { observePlaintextUsers } from './observe-plaintext.js';
 import type { ApplyFacts, ApplyPlan, ApplyRequest, LivePlan } from './plan/apply-facts.js';
 import { clientCertificateWarnings } from './plan/client-certificates.js';
@@ -231,6 +232,7 @@ async function observeApply(
     clientNotes: [
       ...(closing.length === 0 ? [] : clientNotes(clients, targets)),
       ...plaintextNotes(nodeAddresses, targets, plaintextUsers),
+      ...(await monitoringNotes(cluster, targets)),
     ],
     uploads: await observeUploads(state, target, file, reached.links),
     revocationNotes: await unreportedWarnings(

@@ -13,6 +13,7 @@ import type { Reached } from '../../cluster/link/connect.js';
 import { combineNodeFailures } from '../../cluster/link/connect.js';
 import type { Issued } from '../../store/ca/issued.js';
 import { clientsOnPreviousCa, readIssued, stillValid } from '../../store/ca/issued.js';
+import { currentMonitors } from '../../store/ca/monitor.js';
 import { authoritiesOf, stageOf } from '../../store/ca/plan/rotation-stages.js';
 import { rotationAdvice } from '../../store/ca/rotation-record.js';
 import { readAuthority } from '../../store/ca/signing-authority.js';
@@ -33,6 +34,7 @@ interface Observed extends RotationFacts {
   readonly restarts: RestartFacts;
   /** Applications whose certificates were issued by the previous etcd CA. */
   readonly behind: readonly string[];
+  readonly monitors: Awaited<ReturnType<typeof currentMonitors>>;
   /** The addresses of the connected clients. */
   readonly connected: readonly string[];
 }
@@ -61,6 +63,7 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
       reached,
       restarts: await observeForRotation(maintenance, reached),
       behind: await clientsOnPreviousCa(cluster.state),
+      monitors: await currentMonitors(cluster.state),
       connected: [...new Set(clients.map(({ address }) => address))],
     };
   }
@@ -85,7 +88,10 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
     return plan;
   }
 
-  outline(plan: RotationPlan, { maintenance: { cluster, nodeAddresses }, behind }: Observed): Outline {
+  outline(
+    plan: RotationPlan,
+    { maintenance: { cluster, nodeAddresses }, behind, monitors }: Observed,
+  ): Outline {
     const nodes = nodeAddresses.map(({ name }) => name);
     const { name } = cluster.topology;
     const outage = plan.stages.some((stage) => restartsMembers(plan.record, stage)) ? outageText(nodes) : '';
@@ -102,7 +108,7 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
       nodes,
       steps: rotationSteps(plan, nodes),
       resume: `${coordinator()} ${this.action}`,
-      confirmation: { question: questions[this.request.action] },
+      confirmation: { question: monitorWarning(plan, monitors) + questions[this.request.action] },
     };
   }
 
@@ -148,6 +154,19 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
       isIssuedBy(certificate, this.request.action === 'abort' ? known : signing);
     return stillValid(await readIssued(cluster.state), now).filter((each) => !isCurrent(each));
   }
+}
+
+/** Names the monitor certificates that the agents accept now, but will reject after the planned stages. */
+function monitorWarning({ record, stages }: RotationPlan, monitors: Observed['monitors']): string {
+  if (record.former.agent === undefined || stages.includes('overlapping')) return '';
+  const isDropped = (isOnPreviousCa: boolean) =>
+    stages.includes('issuing') || isOnPreviousCa !== stages.includes('aborting');
+  const names = monitors
+    .filter((each) => each.isAccepted && isDropped(each.isOnPreviousCa))
+    .map(({ label }) => label);
+  return names.length === 0
+    ? ''
+    : `${names.join(', ')} cannot scrape the agents until you run monitoring export again. `;
 }
 
 async function withWayBack(error: unknown, cluster: Cluster): Promise<unknown> {

@@ -13,6 +13,7 @@ import { movesOf, withOldAndNewAddresses } from '../../store/topology/moves.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { changesByName } from '../../store/topology/node-changes.js';
 import type { Topology, TopologyReading } from '../../store/topology/read.js';
+import { monitoringNotes } from '../apply/monitoring-notes.js';
 import { issue } from '../certificates/certify-nodes.js';
 import { rehearseAndInstall } from '../certificates/install-certificates.js';
 import { observeForRecovery } from '../recover/observe.js';
@@ -134,6 +135,7 @@ async function observe(scope: Scope, stateDir: string, topology: Topology) {
     etcd,
     installed,
     restore,
+    monitoringNotes: await monitoringNotes(stored, cluster.nodeAddresses),
     changes: changesByName(stored.topology, topology),
     moves: movesOf(stored.nodeAddresses, wanted),
     disks: { ...disks, givenUp: [], from: undefined },

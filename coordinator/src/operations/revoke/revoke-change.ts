@@ -10,8 +10,9 @@ import type { Reached } from '../../cluster/link/connect.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { readIssued } from '../../store/ca/issued.js';
 import { addRevocations, clusterSerials, readLedger } from '../../store/ca/ledger.js';
+import { readMonitors } from '../../store/ca/monitor.js';
 import type { StateDir } from '../../store/state/state-dir.js';
-import { enforceRevocations } from '../certificates/revocation.js';
+import { enforceRevocations, syncRevocations } from '../certificates/revocation.js';
 import { signedListsObstacle } from '../certificates/signed-lists.js';
 import type { Change, Scope } from '../runner/change.js';
 import { planRevoke, type RevokeFacts, type RevokePlan, type RevokeTarget } from './plan/plan-revoke.js';
@@ -49,12 +50,12 @@ export function revokeChange(
         question: `Revoke ${serials.length === 1 ? 'this certificate' : 'these certificates'} issued to ${name}?`,
       },
     }),
-    async execute({ serials }, { cluster, reached }, operation) {
+    async execute({ serials, isMonitor }, { cluster, reached }, operation) {
       const { state } = cluster;
       if (target.kind === 'operator') await revokeOperator(cluster, operation);
       else await operation.step('record the revocation', () => addRevocations(state, { etcd: [...serials] }));
       const missed = await operation.step('update the revocation lists', () =>
-        enforceRevocations(state, reached.links),
+        (isMonitor ? syncRevocations : enforceRevocations)(state, reached.links),
       );
       return [...reached.failures, ...missed];
     },
@@ -80,10 +81,19 @@ async function observe(scope: Scope, cluster: Cluster, target: RevokeTarget): Pr
     reached,
     nodes,
     outdated: why === undefined ? undefined : { nodes: older, why },
-    applications: (await readIssued(state)).map(({ name, certificate, revokedAt }) => {
-      const [serial, ...chain] = serialsOf(certificate);
-      return { name, serial: serial!, chain, isRevoked: revokedAt !== undefined };
-    }),
+    applications: [
+      ...(await readIssued(state)).map(({ name, certificate, revokedAt }) => {
+        const [serial, ...chain] = serialsOf(certificate);
+        return { name, serial: serial!, chain, isRevoked: revokedAt !== undefined };
+      }),
+      ...(await readMonitors(state, new Date())).map(({ label: name, serial, isRevoked }) => ({
+        name,
+        serial,
+        chain: [],
+        isRevoked,
+        isMonitor: true,
+      })),
+    ],
     ...(await ownSerials(state, target)),
   };
 }

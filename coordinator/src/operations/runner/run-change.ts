@@ -7,6 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
+import { withChangeAnnounced } from '../../cluster/core/announce-change.js';
 import { reachAgents } from '../../cluster/core/ask-agents.js';
 import { withMaintenanceHeld } from '../../cluster/core/hold-maintenance.js';
 import { type Cluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
@@ -28,6 +29,10 @@ export const unchanged = 'nothing was changed';
 /** Changes that must not overlap with automatic maintenance. Repairs are not listed, because they must never wait for it. */
 const overlapsMaintenance =
   /^(adopt|alarm|apply|auth|certs rotate|compact|defrag|member move-leader|migrate|quota|restart|restore|upgrade)\b/;
+
+/** Changes that interrupt members on purpose. `recover` is not listed, because its outage was not planned. */
+const interruptsMembers =
+  /^(adopt|apply|bootstrap|certs rotate|defrag|member|migrate|quota|restart|restore|upgrade)\b/;
 
 export async function runChange<O, P, R>(
   context: CommandContext,
@@ -111,9 +116,13 @@ class Run<O, P, R> implements Scope {
     }
     const isFresh = consent === 'given' && rehearsal === undefined;
     const current = isFresh ? first : await this.planAgain(first.outline);
+    const execute = () =>
+      interruptsMembers.test(change.action)
+        ? withChangeAnnounced(this.context.stateDir, () => this.execute(current))
+        : this.execute(current);
     const result = await (overlapsMaintenance.test(change.action)
-      ? withMaintenanceHeld(this.context, change.action, () => this.execute(current))
-      : this.execute(current));
+      ? withMaintenanceHeld(this.context, change.action, execute)
+      : execute());
     return {
       kind: 'done',
       observed: current.observed,

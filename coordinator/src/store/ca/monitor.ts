@@ -106,6 +106,22 @@ export async function monitorRows(state: StateDir, now: Date): Promise<Certifica
   });
 }
 
+/** Returns the latest certificate of each holder, unless it has been revoked. */
+export async function currentMonitors(state: StateDir) {
+  return (await readMonitors(state, new Date())).filter(
+    ({ isRevoked, isReplaced }) => !isRevoked && !isReplaced,
+  );
+}
+
+export async function hasMonitors(state: StateDir): Promise<boolean> {
+  return (await readRecord(state)).length > 0;
+}
+
+/** Returns the subcommand that gives a holder a new certificate. */
+export function exportCommand(name: string): string {
+  return `monitoring export DIR${name === defaultMonitorName ? '' : ` --name ${name}`}`;
+}
+
 async function readRecord(state: StateDir) {
   return (await state.json(recordSchema, ...file))?.certificates ?? [];
 }

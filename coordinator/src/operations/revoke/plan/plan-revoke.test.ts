@@ -50,3 +50,9 @@ it('refuses a serial number that the cluster or another application needs', () =
 it('refuses if an agent cannot accept the list', () => {
   expect(plan('app', { outdated: { nodes: ['n0'], why: 'imported' } })).toBe('refused');
 });
+
+it('revokes a monitor certificate even if etcd ignores client certificates', () => {
+  const monitor = { ...issued('monitor/app', '0b'), isMonitor: true };
+  const facts = { applications: [...applications, monitor], areIgnored: true };
+  expect([plan('monitor/app', facts), plan('app', facts)]).toEqual([['0b'], 'refused']);
+});

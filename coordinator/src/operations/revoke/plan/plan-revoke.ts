@@ -16,6 +16,8 @@ interface Presented {
   /** The serial numbers of the CAs in this certificate's chain. */
   readonly chain: readonly string[];
   readonly isRevoked: boolean;
+  /** True for a monitor certificate, which the agents check instead of etcd. */
+  readonly isMonitor?: boolean;
 }
 
 export interface RevokeFacts {
@@ -34,17 +36,22 @@ export interface RevokeFacts {
 export interface RevokePlan {
   readonly name: string;
   readonly serials: readonly string[];
+  readonly isMonitor?: true;
 }
 
 export function planRevoke(target: RevokeTarget, facts: RevokeFacts): RevokePlan {
   const { applications, needed, outdated } = facts;
-  if (facts.areIgnored === true)
+  const monitors = applications.filter(({ isMonitor }) => isMonitor === true);
+  // Only monitor certificates can be revoked if etcd ignores client certificates.
+  const mayMatch = target.kind === 'application' && (facts.areIgnored !== true || monitors.length > 0);
+  const found = mayMatch ? matching(applications, target.which) : [];
+  const isMonitor = found[0]?.isMonitor === true;
+  if (facts.areIgnored === true && !isMonitor)
     throw new Failure({
       exit: 'refused',
       what: 'revocation would have no effect, because etcd.clientCertificates is ignore',
       ...refusals.certificatesIgnored(),
     });
-  const found = target.kind === 'operator' ? [] : matching(applications, target.which);
   const plan =
     target.kind === 'operator'
       ? { name: 'the operator', serials: facts.operator }
@@ -61,13 +68,13 @@ export function planRevoke(target: RevokeTarget, facts: RevokeFacts): RevokePlan
         ...refusals.serialShared(),
       });
   }
-  if (outdated !== undefined)
+  if (outdated !== undefined && !isMonitor)
     throw new Failure({
       exit: 'refused',
       what: `revocation requires a newer etcd-agent on ${outdated.nodes.join(', ')}: ${outdated.why}`,
       ...refusals.agentsTooOld(),
     });
-  return plan;
+  return isMonitor ? { ...plan, isMonitor } : plan;
 }
 
 /** Finds certificates by application name or serial number. If the input could be either, the name takes precedence. */
