@@ -1,0 +1,67 @@
+import { once } from 'node:events';
+import { createServer as createHttpServer, type RequestListener, type Server } from 'node:http';
+import { createServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { createAuthority, createRequest, generateKey, issue, readRequest } from '@etcd-agent/pki';
+import { expect, onTestFinished, test } from 'vitest';
+import { EtcdRelay } from './relay.js';
+
+async function listen(server: Server): Promise<number> {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close().closeAllConnections());
+  return (server.address() as AddressInfo).port;
+}
+
+/** Returns a function that scrapes `etcd` through a relay. */
+async function relayTo(etcd: RequestListener, msMax = 60_000) {
+  const [spec, subject, now] = [{ algo: 'ecdsa', size: 256 } as const, { CN: 'etcd', names: [] }, new Date()];
+  const authority = await createAuthority({ subject: { CN: 'ca', names: [] }, key: spec, expiry: '1h', now });
+  const key = await generateKey(spec);
+  const { publicKey } = await readRequest(await createRequest({ key, subject }));
+  const names = { subject, hosts: ['127.0.0.1'], uris: [] };
+  const cert = await issue({
+    ...names,
+    authority,
+    publicKey,
+    usages: ['signing', 'server auth'],
+    expiry: '1h',
+    now,
+  });
+  const endpoint = `https://127.0.0.1:${await listen(createServer({ cert, key }, etcd))}`;
+  const relay = new EtcdRelay({ msMax, bytesMax: 1_000 });
+  onTestFinished(() => relay.close());
+  const target = { endpoint, ca: authority.certificate, cert, key };
+  const port = await listen(
+    createHttpServer(({ headers }, response) => relay.relay(target, headers, response)),
+  );
+  return async () => {
+    const response = await fetch(`http://127.0.0.1:${port}/x?y`, { headers: { accept: 'a/b', cookie: 'c' } });
+    return { status: response.status, text: await response.text() };
+  };
+}
+
+test('only the accepted formats are passed on, over one connection', async () => {
+  const sockets = new Set<unknown>();
+  const scrape = await relayTo(({ url, headers, socket }, response) => {
+    sockets.add(socket);
+    response.end(`${url} ${headers.accept} ${headers.cookie}`);
+  });
+  await scrape();
+  expect(await scrape()).toEqual({ status: 200, text: '/metrics a/b undefined' });
+  expect(sockets.size).toBe(1);
+});
+
+test('an error, a closed connection and silence become gateway errors', async () => {
+  const failing = await relayTo((_, response) => response.writeHead(500).end());
+  const closing = await relayTo(({ socket }) => socket.destroy());
+  const hanging = await relayTo(() => {}, 50);
+  const answers = await Promise.all([failing(), closing(), hanging()]);
+  expect(answers.map(({ status }) => status)).toEqual([502, 502, 504]);
+});
+
+test('an oversized or truncated body never looks complete', async () => {
+  const oversized = await relayTo((_, response) => response.end('x'.repeat(1_001)));
+  const truncated = await relayTo(({ socket }, response) => response.write('x', () => socket.end()));
+  await expect(oversized()).rejects.toThrow();
+  await expect(truncated()).rejects.toThrow();
+});

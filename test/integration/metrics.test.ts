@@ -1,0 +1,279 @@
+/** Real agents serve metrics to a monitor certificate, which opens nothing else and can be revoked and rotated. */
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { Agent, get } from 'node:https';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { readCertificate } from '@etcd-agent/pki';
+import { linkPaths, subprotocols } from '@etcd-agent/protocol';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import {
+  dialRaw,
+  expectEnd,
+  papersOfAgent,
+  papersOfCoordinator,
+  type TestCluster,
+  type TestNode,
+  testCluster,
+  throwAwayPapers,
+  waitFor,
+} from '../support/index.js';
+import { hasRelease, releasedPrograms } from '../support/releases.js';
+import { thorough, thoroughTest } from '../support/thorough.js';
+
+type MonitorCredentials = Awaited<ReturnType<typeof issue>>;
+
+let cluster: TestCluster;
+let monitor: MonitorCredentials;
+const patienceMs = 90_000;
+
+beforeAll(async () => {
+  cluster = await testCluster({ healing: '{ watch: 1s, hold: 1s }' });
+  cluster.writeTopology(`${readFileSync(cluster.topologyFile, 'utf8')}snapshots: { every: 1h }\n`);
+  await cluster.prepare();
+  expectEnd(await cluster.bootstrap(), 0);
+  monitor = await issue('prometheus');
+  return () => cluster.close();
+});
+
+async function issue(name: string, of = cluster) {
+  const dir = mkdtempSync(join(of.dir, 'monitoring-'));
+  await of.must(['monitoring', 'export', dir, '--name', name]);
+  const read = (file: string) => readFileSync(join(dir, file), 'utf8');
+  const certificate = read('monitor.pem');
+  const { serial, notAfter } = readCertificate(certificate);
+  return { certificate, key: read('monitor-key.pem'), authority: read('ca.pem'), serial, notAfter };
+}
+
+type Client = Partial<Pick<MonitorCredentials, 'certificate' | 'key' | 'authority'>>;
+
+/** Verifies the agent's address against its certificate, as Prometheus does. The status is 0 if the connection fails. */
+function scrape(node: TestNode, client: Client, path = '/metrics', agent: Agent | false = false) {
+  const { certificate: cert, key, authority: ca = monitor.authority } = client;
+  const options = { ca, cert, key, agent, headers: { 'accept-encoding': 'gzip' } };
+  return new Promise<{ status: number; text: string; isReused: boolean }>((resolve) => {
+    const url = path.startsWith('/') ? `https://${node.address}:${node.ports.agent}${path}` : path;
+    const request = get(url, options, async (response) => {
+      const body = Buffer.concat(await response.toArray());
+      const text = String(response.headers['content-encoding'] === 'gzip' ? gunzipSync(body) : body);
+      resolve({ status: response.statusCode!, text, isReused: request.reusedSocket });
+    }).on('error', ({ message }) => resolve({ status: 0, text: message, isReused: false }));
+  });
+}
+
+const statuses = (client: Client) =>
+  Promise.all(cluster.nodes.map(async (node) => (await scrape(node, client)).status));
+
+/** Waits until the node's metrics, named without their prefix, include `expected`. */
+async function expectMetrics(node: TestNode, expected: Record<string, unknown>): Promise<void> {
+  const read = async () => {
+    const samples = (await scrape(node, monitor)).text.matchAll(/^etcd_agent_(\S+) (\S+)$/gm);
+    return Object.fromEntries([...samples].map(([, name, value]) => [name, Number(value)]));
+  };
+  await expect.poll(read, { timeout: patienceMs, interval: 200 }).toMatchObject(expected);
+}
+
+function keptConnection(): Agent {
+  const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+  onTestFinished(() => agent.destroy());
+  return agent;
+}
+
+const json = async (...args: string[]) =>
+  JSON.parse((await cluster.coordinator([...args, '-o', 'json'])).stdout);
+const healthy = { 'cluster_health{state="healthy"}': 1, cluster_failures_tolerated: 1, person_needed: 0 };
+
+test("a monitor certificate reads the agent's and etcd's metrics", async () => {
+  const [node] = cluster.nodes as [TestNode];
+  const some = expect.any(Number);
+  await expectMetrics(node, {
+    ...healthy,
+    member_healthy: 1,
+    restart_pending: 0,
+    planned_change_in_progress: 0,
+    database_quota_bytes: some,
+    snapshot_interval_seconds: 3_600,
+    'snapshot_overdue{location="local"}': 0,
+    'certificate_expiry_timestamp_seconds{certificate="monitor"}': monitor.notAfter.getTime() / 1_000,
+    'certificate_expiry_timestamp_seconds{certificate="server"}': some,
+    'clock_offset_seconds{peer="etcd1"}': expect.closeTo(0, 0),
+    'host_filesystem_available_bytes{volume="data"}': some,
+    'host_disk_operations_total{operation="write"}': some,
+    host_memory_available_bytes: some,
+    host_load1: some,
+  });
+  const relayed = await scrape(node, monitor, '/metrics/etcd');
+  expect(relayed.text).toMatch(/^etcd_server_has_leader 1$/m);
+});
+
+test('a monitor certificate opens nothing else, and no other certificate opens the metrics', async () => {
+  const [node, other] = cluster.nodes as [TestNode, TestNode];
+  await expect(dialRaw(node.ports.agent, linkPaths.link, subprotocols.link, monitor)).rejects.toMatchObject({
+    status: 403,
+  });
+  for (const path of ['/', '/link', '/metrics/etcd/health', '/metrics/'])
+    expect((await scrape(node, monitor, path)).status).toBe(426);
+  const authority = readFileSync(join(node.confDir, 'etcd-root-ca.pem'), 'utf8');
+  expect((await scrape(node, { ...monitor, authority }, `${node.clientURL}/version`)).status).toBe(0);
+
+  const others = [{}, await throwAwayPapers(), papersOfAgent(other), papersOfCoordinator(cluster)];
+  for (const path of ['/metrics', '/metrics/etcd']) {
+    const answers = await Promise.all(others.map((client) => scrape(node, client, path)));
+    expect(answers.map(({ status }) => status)).toEqual([401, 401, 403, 403]);
+  }
+});
+
+test('a revocation applies to open connections, and to an agent that was down', async () => {
+  const [node, , down] = cluster.nodes as [TestNode, TestNode, TestNode];
+  const [leaked, connection] = [await issue('leaked'), keptConnection()];
+  expect((await scrape(node, leaked, '/metrics', connection)).status).toBe(200);
+  await down.endAgent();
+  expectEnd(await cluster.coordinator(['certs', 'revoke', 'monitor/leaked', '--yes']), 3);
+  expect(await scrape(node, leaked, '/metrics/etcd', connection)).toMatchObject({
+    status: 403,
+    isReused: true,
+  });
+  await down.startAgent();
+  await expect.poll(() => statuses(leaked), { timeout: patienceMs }).toEqual([403, 403, 403]);
+  expect(await statuses(monitor)).toEqual([200, 200, 200]);
+  expect((await json('certs', 'list')).certificates).toMatchObject([
+    { name: 'monitor/prometheus', standing: 'good' },
+    { name: 'monitor/leaked', standing: 'revoked' },
+  ]);
+  expect((await json('certs', 'check')).certificates).toContainEqual(
+    expect.objectContaining({ name: 'monitor/prometheus', ca: 'agent', standing: 'good' }),
+  );
+});
+
+test('a planned change is reported only while its command runs', async () => {
+  const [node] = cluster.nodes as [TestNode];
+  const running = cluster.startCoordinator(['restart', 'etcd1', '--yes']);
+  await expectMetrics(node, { planned_change_in_progress: 1 });
+  expectEnd(await running.ended, 0);
+  expect((await scrape(node, monitor)).text).toMatch(/^etcd_agent_planned_change_in_progress 0$/m);
+});
+
+thoroughTest('a planned change expires if the coordinator is killed', async () => {
+  const [node] = cluster.nodes as [TestNode];
+  const running = cluster.startCoordinator(['restart', '--canary', 'etcd1', '--soak', '5m', '--yes']);
+  await expectMetrics(node, { planned_change_in_progress: 1 });
+  running.kill('SIGKILL');
+  await running.ended;
+  await expectMetrics(node, { planned_change_in_progress: 0, ...healthy });
+  await cluster.must(['restart', '--yes']);
+});
+
+thoroughTest('the metrics follow a repair, and a hanging etcd does not block them', async () => {
+  const [node, other, wiped] = cluster.nodes as [TestNode, TestNode, TestNode];
+  rmSync(wiped.dataDir, { recursive: true });
+  await wiped.killEtcd();
+  await expectMetrics(wiped, { 'repairs_total{rule="rejoinDataGone"}': 1, ...healthy });
+
+  await cluster.must(['heal', 'pause', '--for', '10m', '--reason', 'test']);
+  const pids = [node, other].map((each) => each.etcdPid()!);
+  for (const pid of pids) process.kill(pid, 'SIGSTOP');
+  try {
+    const relayed = scrape(node, monitor, '/metrics/etcd');
+    await expectMetrics(node, {
+      'cluster_health{state="no_quorum"}': 1,
+      member_healthy: 0,
+      healing_paused: 1,
+    });
+    await expectMetrics(wiped, { 'repair_blocked{rule="quorumLost",cause="none",needs_person="true"}': 1 });
+    expect((await relayed).status).toBe(504);
+  } finally {
+    for (const pid of pids) process.kill(pid, 'SIGCONT');
+  }
+  await cluster.must(['heal', 'resume']);
+  for (const each of cluster.nodes) await expectMetrics(each, healthy);
+});
+
+test.runIf(thorough && hasRelease('9bfa68d'))(
+  'an older agent grants a monitor certificate nothing',
+  async () => {
+    const node = cluster.node('etcd2');
+    const [current, { agent }] = [node.agentProgram, await releasedPrograms('9bfa68d')];
+    const enrolled = await testCluster({ nodes: 1 });
+    onTestFinished(() => enrolled.close());
+    const [old] = enrolled.nodes as [TestNode];
+    await enrolled.prepare();
+    await enrolled.must(['check']);
+    await old.endAgent();
+    old.agentProgram = agent;
+    await old.startAgent();
+    const client = await issue('prometheus', enrolled);
+    expect((await scrape(old, client)).status).toBe(426);
+    await expect(dialRaw(old.ports.agent, linkPaths.link, subprotocols.link, client)).rejects.toMatchObject({
+      status: 403,
+    });
+    await old.endAgent();
+    old.agentProgram = current;
+    await old.startAgent();
+    // Without a spec, the agent has no revocation list yet.
+    expect((await scrape(old, client)).status).toBe(503);
+  },
+);
+
+thoroughTest('a revocation survives the reinstallation of a host', async () => {
+  const node = cluster.node('etcd2');
+  const leaked = await issue('leaked');
+  await cluster.must(['certs', 'revoke', leaked.serial, '--yes']);
+  await node.endAgent();
+  await node.killEtcd();
+  for (const dir of [node.stateDir, node.dataDir, node.confDir, node.runDir])
+    rmSync(dir, { recursive: true, force: true });
+  await node.keepJoinToken((await cluster.must(['token', node.name, '--replace'])).stdout.trim());
+  await node.startAgent();
+  expectEnd(await cluster.bootstrap(), 0);
+  expect([await statuses(leaked), await statuses(monitor)]).toEqual([
+    [403, 403, 403],
+    [200, 200, 200],
+  ]);
+  for (const each of cluster.nodes) await expectMetrics(each, healthy);
+});
+
+thoroughTest('the previous and the new certificate both work until a CA rotation is finished', async () => {
+  expectEnd(await cluster.coordinator(['certs', 'rotate-ca', '--yes']), 0, 'monitor/prometheus');
+  const previous = monitor;
+  monitor = await issue('prometheus');
+  expect([...(await statuses(previous)), ...(await statuses(monitor))]).toEqual(Array(6).fill(200));
+  await cluster.must(['certs', 'rotate-ca', '--finish', '--yes']);
+  expect(await statuses({ ...previous, authority: monitor.authority })).toEqual([401, 401, 401]);
+  expect(await statuses(monitor)).toEqual([200, 200, 200]);
+  await waitFor('the relay to use the new certificates', async () => {
+    return (await scrape(cluster.nodes[0]!, monitor, '/metrics/etcd')).status === 200;
+  });
+});
+
+test('rotating a stolen agent CA cuts off its monitor certificates, also on open connections', async () => {
+  const [node] = cluster.nodes as [TestNode];
+  const [previous, connection] = [monitor, keptConnection()];
+  expect((await scrape(node, previous, '/metrics', connection)).status).toBe(200);
+  expectEnd(
+    await cluster.coordinator(['certs', 'rotate-ca', 'agent', '--stolen', '--yes']),
+    0,
+    'monitor/prometheus',
+  );
+  expect(await scrape(node, previous, '/metrics', connection)).toMatchObject({ status: 401, isReused: true });
+  expect((await json('certs', 'list')).certificates).toContainEqual(
+    expect.objectContaining({ serial: previous.serial, standing: 'untrusted' }),
+  );
+  monitor = await issue('prometheus');
+  expect(await statuses(monitor)).toEqual([200, 200, 200]);
+});
+
+thoroughTest("certs renew --due adds a node's new address to its agent's certificate", async () => {
+  await cluster.killEverything();
+  for (const [at, node] of cluster.nodes.entries()) {
+    node.address = `127.0.0.${31 + at}`;
+    node.configure({});
+  }
+  await cluster.startAgents();
+  const before = readFileSync(cluster.topologyFile, 'utf8');
+  let at = 0;
+  cluster.writeTopology(before.replaceAll('address: 127.0.0.1,', () => `address: 127.0.0.${31 + at++},`));
+  const apply = ['apply', '-f', cluster.topologyFile, '--yes', '--confirm', 'test'];
+  expectEnd(await cluster.coordinator(apply), 0, 'certs renew --due');
+  expect(await statuses(monitor)).toEqual([0, 0, 0]);
+  await cluster.must(['certs', 'renew', '--due']);
+  expect(await statuses(monitor)).toEqual([200, 200, 200]);
+});
