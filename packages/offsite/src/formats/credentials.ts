@@ -1,5 +1,5 @@
 /** Reads the AWS shared credentials format and environment files. Errors name lines and keys, never values. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { OffsiteError } from './offsite-error.js';
 import { trimmedLines } from './text-lines.js';
 

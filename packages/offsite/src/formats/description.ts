@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 
 /** Descriptions are printed, and anyone who can write to the bucket can change them. */
 const text = z.string().regex(/^[ -~]{1,256}$/);

@@ -1,5 +1,5 @@
 /** Where backups are stored. The validators never repeat their input, which could be a misplaced secret. */
-import { z } from 'zod';
+import * as z from 'zod';
 
 const checked = (problemOf: (text: string) => string | undefined) =>
   z.string().superRefine((text, context) => {
