@@ -7,21 +7,25 @@ import { capture } from '../scripts/setup/child.mjs';
 import { root } from '../scripts/setup/paths.mjs';
 
 /**
- * @param {Uint8Array} source of bundle/main.cjs
+ * @param {Record<string, Uint8Array>} sources the bundles, by their names in bundle/
  * @param {string} node the program that is packaged; where it cannot run there is no compiled code
- * @returns {Promise<{ path: string, contents: Uint8Array }[]>} bundle/start.cjs, which runs main.cjs with the code beside it
+ * @returns {Promise<{ path: string, contents: Uint8Array }[]>} bundle/start.cjs, which runs a bundle with the code beside it
  */
-export async function compiledFiles(source, node) {
+export async function compiledFiles(sources, node) {
   // Not the setup's scratch directory, which a concurrent setup deletes.
   const work = mkdtempSync(join(tmpdir(), 'compiled-'));
   try {
-    const file = join(work, 'main.cjs');
-    writeFileSync(file, source);
-    // Seeds of V8's own are in the code otherwise, and each build would be another package.
-    const made = await capture(node, ['--random-seed=1', join(root, 'packaging', 'compile.mjs'), file]).catch(
-      () => undefined,
-    );
-    if (made?.code !== 0) return [];
+    for (const [name, source] of Object.entries(sources)) {
+      const file = join(work, name);
+      writeFileSync(file, source);
+      // Seeds of V8's own are in the code otherwise, and each build would be another package.
+      const made = await capture(node, [
+        '--random-seed=1',
+        join(root, 'packaging', 'compile.mjs'),
+        file,
+      ]).catch(() => undefined);
+      if (made?.code !== 0) return [];
+    }
     const code = readdirSync(work)
       .filter((name) => name.endsWith('.code'))
       .map((name) => ({ path: join('bundle', name), contents: readFileSync(join(work, name)) }));

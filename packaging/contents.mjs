@@ -3,7 +3,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { bundleProgram } from '../scripts/setup/esbuild.mjs';
+import { bundleProgram, bundleStatus } from '../scripts/setup/esbuild.mjs';
 import { root } from '../scripts/setup/paths.mjs';
 import { commandsOf } from './commands.mjs';
 import { compiledFiles } from './compiled.mjs';
@@ -33,13 +33,19 @@ export async function partsOf({ program, isCompiled }, architecture, standIn) {
   // Compiling runs the packaged Node.js, and a build must not depend on whether this machine can emulate arm64.
   const compiled =
     isCompiled && standIn === undefined && architecture === 'amd64'
-      ? await compiledFiles(main, node.node)
+      ? await compiledCoordinator(main, node.node)
       : [];
   return {
     bundle: { ...bundle, files: [...compiled, ...bundle.files] },
     node,
     commands: await commandsOf(program),
   };
+}
+
+async function compiledCoordinator(main, node) {
+  const status = await bundleStatus('node24');
+  const files = await compiledFiles({ 'main.cjs': main, 'status.cjs': status }, node);
+  return files.length === 0 ? [] : [...files, { path: 'bundle/status.cjs', contents: status }];
 }
 
 /**

@@ -37,6 +37,11 @@ export async function bundleProgram(program, target) {
   return { files: [...protoFiles(libraries), ...files], libraries };
 }
 
+/** Bundles the coordinator with `status` as its only command. Packages run it for that command (packaging/start.mjs). */
+export async function bundleStatus(target) {
+  return (await bundleEntry('coordinator', 'main', target, { plugins: [withoutAge, onlyStatus] })).contents;
+}
+
 /** @returns {Promise<{ path: string, contents: Uint8Array, metafile: import('esbuild').Metafile }>} */
 async function bundleEntry(program, entry, target, more = {}) {
   // Only here: this file is also loaded before anything has been installed.
@@ -75,8 +80,20 @@ async function bundleEntry(program, entry, target, more = {}) {
       next: 'npm run build',
     });
   });
-  const [{ contents }] = result.outputFiles;
+  const [output] = result.outputFiles;
+  const contents = options.platform === 'node' ? Buffer.from(asciiOnly(output.text)) : output.contents;
   return { path, contents, metafile: result.metafile };
+}
+
+/**
+ * V8 keeps the source in memory, with two bytes per character if any character needs them. esbuild escapes strings and
+ * identifiers, but not comments and regular expressions.
+ */
+function asciiOnly(source) {
+  return source.replace(
+    /[\u0080-\uffff]/g,
+    (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
 }
 
 /** The page of `coordinator ui`. Its files are separate, so that other commands do not read them at startup. */
@@ -112,6 +129,18 @@ const withoutAge = {
   name: 'without-age',
   setup(build) {
     build.onResolve({ filter: /^age-encryption$/ }, () => ({ path: './age.cjs', external: true }));
+  },
+};
+
+/** Omits the other commands, and the libraries that are loaded on demand and that `status` never uses. */
+const onlyStatus = {
+  name: 'only-status',
+  setup(build) {
+    build.onResolve(
+      { filter: /\/(commands|playground)\/|^(etcd3|listr2|node-forge|pino|systeminformation)\b/ },
+      ({ kind, path }) =>
+        kind === 'dynamic-import' && path !== '../commands/status.js' ? { path, external: true } : undefined,
+    );
   },
 };
 
