@@ -98,7 +98,18 @@ export function parseCertificates(
   return [parseOne(first, what), ...more.map((pem, at) => parseOne(pem, `${what} at position ${at + 2}`))];
 }
 
+/** A command reads the same few certificates many times, and OpenSSL takes about a millisecond to parse one. */
+const recent = new Map<string, ParsedCertificate>();
+const recentMax = 32;
+
 function parseOne(pem: string, what: string): ParsedCertificate {
+  const parsed = recent.get(pem) ?? decodeCertificate(pem, what);
+  recent.set(pem, parsed);
+  if (recent.size > recentMax) recent.delete(recent.keys().next().value!);
+  return parsed;
+}
+
+function decodeCertificate(pem: string, what: string): ParsedCertificate {
   const der = decodePem(pem, {
     what,
     labels: ['CERTIFICATE'],
