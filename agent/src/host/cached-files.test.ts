@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Files, linuxFiles } from '@etcd-agent/platform';
 import { expect, onTestFinished, test } from 'vitest';
-import { withReadCache } from './cached-files.js';
+import { type ReadCache, withReadCache, withSingleStat } from './cached-files.js';
 
 function world(aheadMs: number) {
   const dir = mkdtempSync(join(tmpdir(), 'kept-reads-'));
@@ -48,4 +48,27 @@ test('a directory is listed again when a name comes or goes', async () => {
   expect(await kept.list(directory)).toEqual([]);
   writeFileSync(path, '');
   expect(await kept.list(directory)).toEqual(['etcd.conf']);
+});
+
+test('an observation calls stat once for each path, and the next observation sees a change', async () => {
+  const directory = join(world(0).path, '..');
+  const clock = { now: () => new Date(Date.now() + 60_000) };
+  const cache: ReadCache = new Map();
+  let calls = 0;
+  const counted: Files = {
+    ...linuxFiles,
+    stat: (path) => {
+      calls += 1;
+      return linuxFiles.stat(path);
+    },
+  };
+  const observe = async () => {
+    const files = withReadCache(withSingleStat(counted), clock, cache);
+    return (await files.stat(directory)).kind === 'missing' ? undefined : files.list(directory);
+  };
+  expect([await observe(), calls]).toEqual([[], 1]);
+  renameSync(directory, `${directory}.moved`);
+  const moved = await observe();
+  renameSync(`${directory}.moved`, directory);
+  expect([moved, calls]).toEqual([undefined, 2]);
 });

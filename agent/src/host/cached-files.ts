@@ -10,13 +10,13 @@ import type { Clock, FileStatus, Files } from '@etcd-agent/platform';
  */
 const timestampPrecisionMs = 2_000;
 
+export type ReadCache = Map<string, { readonly state: string; readonly value: unknown }>;
+
 /**
  * Wraps `files` with a read cache. No size limit is needed, because the agent polls only a few paths and range reads
  * are not cached.
  */
-export function withReadCache(files: Files, clock: Pick<Clock, 'now'>): Files {
-  const known = new Map<string, { readonly state: string; readonly value: unknown }>();
-
+export function withReadCache(files: Files, clock: Pick<Clock, 'now'>, known: ReadCache = new Map()): Files {
   async function kept<T>(how: string, path: string, read: () => Promise<T>): Promise<T> {
     const key = `${how} ${path}`;
     const state = fileChangeTag(await files.stat(path), clock);
@@ -33,6 +33,21 @@ export function withReadCache(files: Files, clock: Pick<Clock, 'now'>): Files {
     readText: (path, bytesMax) => kept(`text ${bytesMax}`, path, () => files.readText(path, bytesMax)),
     readHead: (path, bytes) => kept(`head ${bytes}`, path, () => files.readHead(path, bytes)),
     list: (directory) => kept('list', directory, () => files.list(directory)),
+  };
+}
+
+/**
+ * Wraps `files` so that `stat` is called only once for each path. Use the result for a single observation, during which
+ * the agent changes none of the files.
+ */
+export function withSingleStat(files: Files): Files {
+  const known = new Map<string, Promise<FileStatus>>();
+  return {
+    ...files,
+    stat(path) {
+      if (!known.has(path)) known.set(path, files.stat(path));
+      return known.get(path)!;
+    },
   };
 }
 

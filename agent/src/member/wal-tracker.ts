@@ -10,6 +10,7 @@ import {
   dataDirMatchesMark,
   diskVerifiedText,
   FileError,
+  type Files,
   hasWalMark,
   readDiskVerified,
   readWalMark,
@@ -74,10 +75,11 @@ export class WalTracker {
   /**
    * Records the current end of the WAL in the `diskVerified` marker file, if that file exists. I/O errors are ignored,
    * because the previously recorded position remains valid.
+   * @param observed used only to detect a change, so it may repeat the results of the caller's observation
    */
-  async follow(serving: Serving): Promise<void> {
+  async follow(serving: Serving, observed: Pick<Files, 'stat'> = this.host.files): Promise<void> {
     try {
-      const state = await this.stateOf(serving);
+      const state = await this.stateOf(serving, observed);
       if (state !== undefined && state === this.followed) return;
       await this.bringUpToDate(serving);
       this.followed = state;
@@ -90,8 +92,11 @@ export class WalTracker {
    * Returns a fingerprint of the `diskVerified` marker file, the data directory and the WAL, for change detection.
    * Returns undefined if any of them was modified too recently for its timestamp to be reliable.
    */
-  private async stateOf({ pid, dataDir, memberId }: Serving): Promise<string | undefined> {
-    const { files, paths, clock } = this.host;
+  private async stateOf(
+    { pid, dataDir, memberId }: Serving,
+    files: Pick<Files, 'stat'>,
+  ): Promise<string | undefined> {
+    const { paths, clock } = this.host;
     if (this.mark === undefined) return undefined;
     const walDir = join(dataDir, 'member', 'wal');
     const looked = [paths.diskVerified, dataDir, walDir, join(walDir, this.mark.segment)];

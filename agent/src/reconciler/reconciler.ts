@@ -5,7 +5,7 @@
 import type { MemberId } from '@etcd-agent/etcd';
 import { Healer, type HealParts, healParts } from '../heal/healer.js';
 import type { AgentHost } from '../host/agent-host.js';
-import { withReadCache } from '../host/cached-files.js';
+import { type ReadCache, withReadCache, withSingleStat } from '../host/cached-files.js';
 import { Mutex } from '../host/mutex.js';
 import type { StoredIdentity } from '../host/store.js';
 import { execute } from '../member/execute.js';
@@ -48,7 +48,7 @@ export async function startReconciler(
   parts: HealParts = healParts,
 ): Promise<Reconciler> {
   const { clock, log, services } = host;
-  const watched = { ...host, files: withReadCache(host.files, clock) };
+  const readCache: ReadCache = new Map();
   let closing = false;
   const mutex = new Mutex();
   let waiting: readonly Waiting[] = [];
@@ -121,6 +121,8 @@ export async function startReconciler(
   }
 
   async function tick(): Promise<void> {
+    const observed = withSingleStat(host.files);
+    const watched = { ...host, files: withReadCache(observed, clock, readCache) };
     const view = await observeLocal(watched, () => services.observeCached());
     const local = narrow(view, clock.monotonicMs() < busyUntilMs);
     const decided = plan(local);
@@ -134,11 +136,14 @@ export async function startReconciler(
     // Record the WAL position only once etcd is serving requests, because only then is the WAL known to be intact.
     if (service.pid !== undefined && service.pid === healer.servingPid && spec !== undefined)
       if (dataDir.kind === 'ours' && dataDir.wal.kind === 'present')
-        await followedLog.follow({
-          pid: service.pid,
-          dataDir: spec.etcd.dataDir,
-          memberId: dataDir.wal.memberId as MemberId,
-        });
+        await followedLog.follow(
+          {
+            pid: service.pid,
+            dataDir: spec.etcd.dataDir,
+            memberId: dataDir.wal.memberId as MemberId,
+          },
+          observed,
+        );
     if (local.dataDir.hasWal && decided.steps.length === 0) busyUntilMs = 0;
     // Wake the healing loop if the WAL has disappeared. That loop polls less often, so it would otherwise be slow to
     // react.
