@@ -38,9 +38,9 @@ const agent = {
     { from: 'packaging/etcd-agent/tmpfiles.conf', path: '/usr/lib/tmpfiles.d/etcd-agent.conf' },
     { from: 'packaging/etcd-agent/agent.yaml', path: '/etc/etcd-agent/agent.yaml', configuration: true },
   ],
-  // An agent starts once and then looks at a few files every two seconds: code compiled for speed and a nursery that has
-  // grown for the start never pay back. Memory and CPU are a quarter less without.
-  nodeFlags: ['--no-opt', '--semi-space-growth-factor=1'],
+  // An agent is mostly idle, so the optimizing compiler, a growing heap and V8's helper threads cost more than they save.
+  // Maglev stays enabled, because the WAL scan needs it.
+  nodeFlags: ['--no-opt', '--optimize-for-size', '--single-threaded', '--v8-pool-size=1'],
   isCompiled: false,
   scripts: {
     deb: ['postinst', 'prerm', 'postrm'],
