@@ -211,7 +211,8 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
         const spec = link.hello.generation > generation ? (await link.call('spec.get', {})).spec : null;
         if (spec !== null) newerSpecs.push(spec);
         const [snapshot, view, status, changed, uploaded] = await Promise.all([
-          link.call('node.observe', {}),
+          // `viewMembers` queries etcd, so the agent need not open a connection to it.
+          link.call('node.observe', { etcd: 'leave' }),
           // These calls are best effort. If they fail, the node still appears in the status output.
           link.call('peer.view', {}).catch(() => undefined),
           link.call('heal.status', {}).catch(() => undefined),
