@@ -22,15 +22,31 @@ const borderless = {
 
 /** Renders a table without trailing spaces. Empty cells are printed as `-` so that every row has the same column count. */
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const drawn = new Table({
+  const body = rows.map((row) => row.map((cell) => (cell === '' ? '-' : cell)));
+  const lines = isPlain(head, body) ? padded([head, ...body]) : drawn(head, body);
+  return lines.map((line) => line.trimEnd()).join('\n');
+}
+
+type Row = readonly string[];
+
+/** Whether each character takes one column and each row one line. The library takes several milliseconds per table. */
+function isPlain(head: Row, body: readonly Row[]): boolean {
+  return [head, ...body].every(
+    (row) => row.length === head.length && row.every((cell) => /^[ -~]+$/.test(cell)),
+  );
+}
+
+function padded(rows: readonly Row[]): string[] {
+  const widths = rows[0]!.map((_, at) => rows.reduce((max, row) => Math.max(max, row[at]!.length), 0));
+  return rows.map((row) => row.map((cell, at) => cell.padEnd(widths[at]!)).join(borderless.middle));
+}
+
+function drawn(head: Row, body: readonly Row[]): string[] {
+  const drawing = new Table({
     chars: borderless,
     style: { 'padding-left': 0, 'padding-right': 0, head: [], border: [] },
     head: [...head],
   });
-  drawn.push(...rows.map((row) => row.map((cell) => (cell === '' ? '-' : cell))));
-  return drawn
-    .toString()
-    .split('\n')
-    .map((line) => line.trimEnd())
-    .join('\n');
+  drawing.push(...body.map((row) => [...row]));
+  return drawing.toString().split('\n');
 }
