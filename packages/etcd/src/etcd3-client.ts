@@ -39,14 +39,6 @@ const channelOptions: NonNullable<IOptions['grpcOptions']> = {
 };
 
 /**
- * Preloads the etcd3 library. The import blocks the event loop for about 100 ms, so it is best done before the first
- * request.
- */
-export async function loadEtcdClient(): Promise<void> {
-  await import('etcd3');
-}
-
-/**
  * Creates an etcd3 client for a single endpoint. `more` holds extra gRPC channel options. Throws the same errors as
  * `connectEtcd`.
  */

@@ -36,7 +36,6 @@ export type { EnvAssignment, EnvFile, EnvLine, EnvProblem } from './env-file.js'
 export { parseEnvFile, quoteEnvValue, replaceValues } from './env-file.js';
 export { connectEtcd } from './etcd3-admin.js';
 export type { EtcdConnection } from './etcd3-client.js';
-export { loadEtcdClient } from './etcd3-client.js';
 export type { KeyConnection } from './etcd3-keys.js';
 export { connectKeys } from './etcd3-keys.js';
 export { connectMaintenance } from './etcd3-maintenance.js';

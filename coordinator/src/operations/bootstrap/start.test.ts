@@ -1,11 +1,7 @@
-import { loadEtcdClient } from '@etcd-agent/etcd';
 import { Fault } from '@etcd-agent/protocol';
-import { beforeAll, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { startMembers } from './start.js';
-
-// Preload the client, because on a busy machine loading it takes longer than the timeout for the WAL.
-beforeAll(loadEtcdClient);
 
 /** Fake agents that report a WAL on the second poll. `calls` records their requests in order. */
 function agents(names: readonly string[], refusing?: string) {

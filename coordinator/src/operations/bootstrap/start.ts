@@ -8,7 +8,6 @@
  * To avoid this, we start one member first. Its requests fail immediately, because no peer is listening yet. Once it
  * has created its WAL, it can respond to the others.
  */
-import { loadEtcdClient } from '@etcd-agent/etcd';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { runOnAllAgents } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
@@ -27,8 +26,7 @@ export async function startMembers(links: readonly NodeLink[], bootstrapId: stri
   const [first] = [...links].sort((a, b) => (a.nodeAddress.peerURL < b.nodeAddress.peerURL ? -1 : 1));
   if (first === undefined) return;
   const begun = start(first);
-  // While the first member creates its WAL, preload the etcd client for the verification step that follows.
-  const hasLog = begun.then(() => Promise.all([waitForLog(first), loadEtcdClient()])).catch(() => {});
+  const hasLog = begun.then(() => waitForLog(first)).catch(() => {});
   // Apply the timeout here as well as in `waitForLog`, so that a hung agent on the first node cannot prevent the other
   // members from starting.
   const answers = Promise.race([hasLog, systemClock.sleep(logMsMax)]);
