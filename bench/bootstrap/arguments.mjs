@@ -2,10 +2,10 @@
 import { parseArgs } from 'node:util';
 
 export const usage = `npm run bench -- bootstrap [options]
-  --rounds N          pairs of floor and ours per set of timings (7)
+  --rounds N          pairs of floor and ours per set of timings (12)
   --timings H/E,...   heartbeat and election times in ms, one set each (500/2500,100/1000)
   --rsa               one more set: RSA 4096 against floor + key time
-  --idle-seconds N    how long the agents are watched while idle; 0 leaves it out (60)
+  --idle-seconds N    how long the agents are watched while idle; 0 leaves it out (0)
   -o table|json       what to print on stdout (table)
   --keep              leave the directory with logs behind
 The etcd is ETCD_BIN.
@@ -20,10 +20,10 @@ export function readArguments(args) {
     ({ values } = parseArgs({
       args,
       options: {
-        rounds: { type: 'string', default: '7' },
+        rounds: { type: 'string', default: '12' },
         timings: { type: 'string', default: '500/2500,100/1000' },
         rsa: { type: 'boolean', default: false },
-        'idle-seconds': { type: 'string', default: '60' },
+        'idle-seconds': { type: 'string', default: '0' },
         output: { type: 'string', short: 'o', default: 'table' },
         keep: { type: 'boolean', default: false },
         help: { type: 'boolean', short: 'h', default: false },

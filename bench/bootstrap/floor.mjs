@@ -1,6 +1,7 @@
 // The floor: the same etcd with what the product rendered, started by hand. Nothing is made, checked or written down on the way.
-import { mkdirSync, openSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { stepMsMax } from './arguments.mjs';
 import { end, start } from './owned-processes.mjs';
 import { freePorts } from './ports.mjs';
@@ -29,7 +30,7 @@ export async function runFloor(members, { dir, etcd }) {
     key: read(member, 'etcd-key.pem'),
   }));
   const began = performance.now();
-  const children = members.map(({ name, values }) => {
+  const startMember = ({ name, values }) => {
     const log = openSync(join(dir, `${name}.log`), 'a');
     const changed = {
       ETCD_DATA_DIR: join(dir, name),
@@ -38,7 +39,14 @@ export async function runFloor(members, { dir, etcd }) {
     };
     const env = { PATH: process.env.PATH, ...values, ...changed };
     return start(etcd, [], { stdio: ['ignore', log, log], env, cwd: '/' });
-  });
+  };
+  // A new member queries its peers in URL order, and waits a second for each one that is also still starting. Members that
+  // start together therefore lose 0, 1 or 2 s at random. As in the product, the first member starts ahead of the others.
+  const [first, ...others] = members.toSorted((a, b) => a.peerPort - b.peerPort);
+  const children = [startMember(first)];
+  const hasWal = () => existsSync(join(dir, first.name, 'member/wal'));
+  while (others.length > 0 && !hasWal() && performance.now() - began < stepMsMax) await sleep(2);
+  children.push(...others.map(startMember));
   await Promise.all(targets.map((target) => writeThrough(target, stepMsMax)));
   const ms = performance.now() - began;
   await end(

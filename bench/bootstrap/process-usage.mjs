@@ -4,11 +4,13 @@ import { readFileSync } from 'node:fs';
 
 const ticksPerSecond = Number(execFileSync('getconf', ['CLK_TCK'], { encoding: 'utf8' }));
 
-/** User and system time since its start, all threads. */
-export function cpuSeconds(pid) {
+/** User and system time since its start, all threads. `withChildren` adds the children that have exited. */
+export function cpuSeconds(pid, { withChildren = false } = {}) {
   const text = readFileSync(`/proc/${pid}/stat`, 'utf8');
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
-  return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;
+  return (
+    fields.slice(11, withChildren ? 15 : 13).reduce((sum, ticks) => sum + Number(ticks), 0) / ticksPerSecond
+  );
 }
 
 /** User and system time of the children of this process that have ended. */

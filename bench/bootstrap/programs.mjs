@@ -44,7 +44,7 @@ const settleMs = 30_000;
 async function watchIdle(pids, seconds) {
   await new Promise((resolve) => setTimeout(resolve, settleMs));
   process.stderr.write(`agents idle for ${seconds} s\n`);
-  const before = pids.map(cpuSeconds);
+  const before = pids.map((pid) => cpuSeconds(pid));
   const began = performance.now();
   await new Promise((resolve) => setTimeout(resolve, seconds * 1000));
   const elapsed = (performance.now() - began) / 1000;

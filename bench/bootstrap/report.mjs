@@ -61,7 +61,9 @@ function printSet({
   healthyMs,
   ratio,
   ratioMax,
-  ratioOfMedians,
+  ratioOfFastest,
+  ratioOfMeans,
+  agentsCpuSeconds,
   coordinatorCpuSeconds,
   phases,
 }) {
@@ -73,15 +75,13 @@ function printSet({
   if (keyMs.max > 0) row('keys by themselves, six at once', range(keyMs, 0, 'ms'));
   row('ours: coordinator bootstrap, start to exit', range(oursMs, 0, 'ms'));
   row('  to "all members are healthy"', range(healthyMs, 0, 'ms'));
-  row(
-    `ratio of each pair${keyMs.max > 0 ? ', to floor + keys' : ''}`,
-    range(ratio, 2, ''),
-    verdict(ratio.median, ratioMax, ''),
-  );
-  row('ratio of the medians', ratioOfMedians.toFixed(2));
+  row(`ratio of each pair${keyMs.max > 0 ? ', to floor + keys' : ''}`, range(ratio, 2, ''));
+  row('ratio of the means', ratioOfMeans.toFixed(2));
+  row('ratio of the fastest runs', ratioOfFastest.toFixed(2), verdict(ratioOfFastest, ratioMax, ''));
   print('  where the time of ours goes (medians)');
   for (const { name, medianMs } of phases) row(`    ${name}`, `${medianMs.toFixed(0)} ms`);
   row('    CPU of the coordinator', range(coordinatorCpuSeconds, 2, 's'));
+  row('    CPU of the agents and their temporary etcds', range(agentsCpuSeconds, 2, 's'));
 }
 
 export function range({ median, min, max }, digits, unit) {

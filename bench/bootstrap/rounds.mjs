@@ -3,6 +3,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { floorFrom, runFloor } from './floor.mjs';
 import { keyMs } from './key-time.mjs';
+import { cpuSeconds } from './process-usage.mjs';
 import { bootstrap, enrolledCluster, stop } from './product.mjs';
 import { median, summary } from './statistics.mjs';
 
@@ -39,7 +40,10 @@ export async function measureRounds({ dir, etcd, rounds, timing, key }) {
 async function ours(options) {
   const cluster = await enrolledCluster(options);
   try {
-    return { ...(await bootstrap(cluster)), agents: cluster.agents };
+    const used = () =>
+      cluster.agents.reduce((sum, { pid }) => sum + cpuSeconds(pid, { withChildren: true }), 0);
+    const before = used();
+    return { ...(await bootstrap(cluster)), agentsCpuSeconds: used() - before, agents: cluster.agents };
   } finally {
     await stop(cluster);
   }
@@ -47,6 +51,7 @@ async function ours(options) {
 
 function summaries(pairs) {
   const of = (name) => summary(pairs.map((pair) => pair[name]));
+  const total = (name) => pairs.reduce((sum, pair) => sum + pair[name], 0);
   const phases = pairs[0].phases.map(({ name }, index) => ({
     name,
     medianMs: median(pairs.map((pair) => pair.phases[index].ms)),
@@ -57,7 +62,11 @@ function summaries(pairs) {
     oursMs: of('wallMs'),
     healthyMs: of('healthyMs'),
     ratio: of('ratio'),
-    ratioOfMedians: of('wallMs').median / (of('floorMs').median + of('keyMs').median),
+    // etcd draws its first election timeout at random, which adds whole heartbeat intervals to a run on either side. About
+    // half of the runs draw the shortest timeout, so the fastest runs are comparable and repeatable, unlike the medians.
+    ratioOfFastest: of('wallMs').min / (of('floorMs').min + of('keyMs').median),
+    ratioOfMeans: total('wallMs') / (total('floorMs') + total('keyMs')),
+    agentsCpuSeconds: of('agentsCpuSeconds'),
     coordinatorCpuSeconds: of('coordinatorCpuSeconds'),
     phases,
   };
