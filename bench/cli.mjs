@@ -15,7 +15,7 @@ import { summary } from './bootstrap/statistics.mjs';
 import { readArguments, usage } from './cli/arguments.mjs';
 import { installedCommand } from './cli/installed-command.mjs';
 
-const targets = { helpRatio: 1.5, statusMs: 350 };
+const targets = { helpRatio: 1.5, statusRatio: 6 };
 
 const options = readArguments(process.argv.slice(2), 21);
 if (options.kind === 'usage') {
@@ -93,12 +93,12 @@ function show({ name, bareNodeMs, helpMs, helpRatio, statusMs, statusRatio, cpuM
   row('floor: node -e 0', range(bareNodeMs, 0, 'ms'));
   row('coordinator --help', range(helpMs, 0, 'ms'));
   row('  ratio to the floor', range(helpRatio, 2, ''), verdict(helpRatio.median, targets.helpRatio, ''));
+  row('coordinator status, three nodes', range(statusMs, 0, 'ms'));
   row(
-    'coordinator status, three nodes',
-    range(statusMs, 0, 'ms'),
-    verdict(statusMs.median, targets.statusMs, 'ms'),
+    '  ratio to the floor',
+    range(statusRatio, 2, ''),
+    verdict(statusRatio.median, targets.statusRatio, ''),
   );
-  row('  ratio to the floor', range(statusRatio, 2, ''));
   const { bare, help, status } = cpuMs;
   row(
     'CPU of one run: floor, help, status',

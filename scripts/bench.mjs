@@ -1,4 +1,4 @@
-// npm run bench -- NAME [arguments]: sets up what is missing, then runs bench/NAME.mjs on this terminal.
+// npm run bench -- NAME [arguments]: sets up what is missing, then runs bench/NAME.mjs or test/bench/NAME.ts on this terminal.
 // npm run bench [-- --json]: runs all of them, one after the other and shortly, and prints one table.
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,10 +8,14 @@ import { Failure, runScript } from './setup/failure.mjs';
 import { root } from './setup/paths.mjs';
 import { prepare } from './setup/prepare.mjs';
 
-const folder = join(root, 'bench');
-const names = readdirSync(folder)
-  .filter((file) => file.endsWith('.mjs'))
-  .map((file) => file.slice(0, -'.mjs'.length));
+const namesIn = (folder, suffix) =>
+  readdirSync(join(root, folder))
+    .filter((file) => file.endsWith(suffix))
+    .map((file) => file.slice(0, -suffix.length));
+const scripts = namesIn('bench', '.mjs');
+const names = [...new Set([...scripts, ...namesIn('test/bench', '.ts')])].sort();
+const programOf = (name) =>
+  join(root, scripts.includes(name) ? `bench/${name}.mjs` : `test/dist/bench/${name}.js`);
 
 await runScript(async () => {
   const [name, ...args] = process.argv.slice(2);
@@ -20,7 +24,7 @@ await runScript(async () => {
   const { etcd } = await prepare();
   const env = { ...process.env, ETCD_BIN: etcd };
   if (isAll) return runAll(env, name === '--json');
-  return runInTerminal(process.execPath, [join(folder, `${name}.mjs`), ...args], { env });
+  return runInTerminal(process.execPath, [programOf(name), ...args], { env });
 });
 
 /** Returns 1 where one of them has failed; the others are told all the same. */
@@ -30,7 +34,7 @@ async function runAll(env, asJson) {
   for (const name of names) {
     process.stderr.write(`${name} …\n`);
     const short = shortRuns[name];
-    const program = join(folder, `${name}.mjs`);
+    const program = programOf(name);
     const args = short === undefined ? [] : [...short.args, '-o', 'json'];
     const { code, stdout, output } = await capture(process.execPath, [program, ...args], { env });
     if (code !== 0) failed.push(`${name} ended with ${code}: ${output.trim().split('\n').at(-1)}`);

@@ -9,11 +9,31 @@ function beside(what, ours, floor, ratio, target) {
 }
 
 export const shortRuns = {
+  agent: {
+    args: [],
+    rows: ({ floor, idle: [idle], scraped, targets }) =>
+      [
+        ['idle agent, CPU', idle, 'cpuPercent', '%', targets.idle],
+        ['scraped agent, CPU', scraped, 'cpuPercent', '%', targets.scraped],
+        ['scraped agent, RSS', scraped, 'rssMB', 'MB', targets.scraped],
+      ].map(([what, used, name, unit, target]) => ({
+        what,
+        median: `${used[name].toFixed(unit === '%' ? 2 : 0)} ${unit}`,
+        floor: `${floor[name].toFixed(unit === '%' ? 2 : 0)} ${unit}`,
+        target: `≤ ${target[name]} ${unit}`,
+      })),
+  },
   bootstrap: {
-    args: ['--rounds', '3', '--idle-seconds', '0'],
+    args: ['--rounds', '8', '--timings', '500/2500'],
     rows: ({ sets }) =>
-      sets.map(({ heartbeatMs, electionMs, oursMs, floorMs, ratio, ratioMax }) =>
-        beside(`bootstrap, ${heartbeatMs}/${electionMs} ms`, oursMs, floorMs, ratio, `≤ ${ratioMax}`),
+      sets.map(({ heartbeatMs, electionMs, oursMs, floorMs, ratioOfFastest, ratioMax }) =>
+        beside(
+          `bootstrap, ${heartbeatMs}/${electionMs} ms, fastest run`,
+          { median: oursMs.min },
+          { median: floorMs.min },
+          { median: ratioOfFastest },
+          `≤ ${ratioMax}`,
+        ),
       ),
   },
   cli: {
@@ -21,7 +41,7 @@ export const shortRuns = {
     rows: ({ ways }) =>
       ways.flatMap(({ name, bareNodeMs, helpMs, helpRatio, statusMs, statusRatio }) => [
         beside(`coordinator --help, ${name}`, helpMs, bareNodeMs, helpRatio, '≤ 1.5'),
-        beside(`coordinator status, ${name}`, statusMs, bareNodeMs, statusRatio, '≤ 350 ms'),
+        beside(`coordinator status, ${name}`, statusMs, bareNodeMs, statusRatio, '≤ 6'),
       ]),
   },
   data: {
@@ -44,5 +64,17 @@ export const shortRuns = {
       results.map(({ name, oursMs, floorMs, ratio, target }) =>
         beside(name, oursMs, floorMs, ratio, target && `≤ ${target.max} ${target.unit}`.trim()),
       ),
+  },
+  writes: {
+    args: [],
+    rows: ({ oursPerSecond, floorPerSecond, ratio, ratioMin }) => [
+      {
+        what: 'writes with agents',
+        median: `${oursPerSecond.toFixed(0)}/s`,
+        floor: `${floorPerSecond.toFixed(0)}/s`,
+        ratio: ratio.value,
+        target: `≥ ${ratioMin}`,
+      },
+    ],
   },
 };

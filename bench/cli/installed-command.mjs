@@ -1,14 +1,16 @@
-// The command as the package etcd-coordinator installs it, in a folder instead of the root of a host.
+// A command as its package installs it, in a folder instead of the root of a host.
 import { join } from 'node:path';
 import { contentsOf, partsOf } from '../../packaging/contents.mjs';
 import { folderOf, packages } from '../../packaging/packages.mjs';
 import { stage } from '../../packaging/stage.mjs';
 
-/** @returns {Promise<{ node: string, command: string }>} the Node that the package brings, and its /usr/bin/coordinator */
-export async function installedCommand(root) {
-  const product = packages.find(({ program }) => program === 'coordinator');
+const architecture = process.arch === 'x64' ? 'amd64' : process.arch;
+
+/** @returns {Promise<{ node: string, command: string }>} the Node that the package brings, and its command in /usr/bin */
+export async function installedCommand(root, wanted = 'coordinator') {
+  const product = packages.find(({ program }) => program === wanted);
   const release = { version: '0.0.0', seconds: 0 };
-  const entries = contentsOf(product, 'deb', release, await partsOf(product));
+  const entries = contentsOf(product, 'deb', release, await partsOf(product, architecture));
   const path = `/usr/bin/${product.command}`;
   const folder = folderOf(product);
   const moved = entries.map((entry) =>

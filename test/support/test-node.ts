@@ -22,7 +22,7 @@ export class TestNode {
   readonly confDir: string;
   readonly configFile: string;
   readonly logFile: string;
-  /** Replaced to run the agent of an earlier release. */
+  /** Replaced to run the agent of an earlier release, or the launcher of a package. */
   agentProgram: string = programs.agent;
   private agent: number | undefined;
   private listensOn = '';
@@ -94,7 +94,10 @@ export class TestNode {
     if (this.agent !== undefined && isRunning(this.agent)) throw new Error(`the agent of ${this.name} runs`);
     const log = openSync(this.logFile, 'a', 0o600);
     try {
-      const child = spawn(process.execPath, [this.agentProgram, 'run', '--config', this.configFile], {
+      const [command, ...first] = this.agentProgram.endsWith('.js')
+        ? [process.execPath, this.agentProgram]
+        : [this.agentProgram];
+      const child = spawn(command, [...first, 'run', '--config', this.configFile], {
         stdio: ['ignore', log, log],
         env: { PATH: process.env.PATH, HOME: this.dir, ...env },
       });
