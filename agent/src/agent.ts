@@ -30,6 +30,9 @@ import { Uploader } from './uploads/uploader.js';
 import { version } from './version.js';
 import type { LoopHeartbeat } from './watchdog/stalled-loops.js';
 import { statusLine } from './watchdog/status-line.js';
+import { deliver } from './webhook/job.js';
+import { Notifier } from './webhook/notifier.js';
+import { problemObserver } from './webhook/observe-problems.js';
 
 export interface Agent {
   readonly port: number;
@@ -95,6 +98,17 @@ export async function startAgent(host: AgentHost & { readonly managed: ManagedFi
   const rewrites = new RewriteWatch(host, host.managed, reconciler.healer.events, reconciler.mutex);
   rewrites.start();
   const plannedChanges = new PlannedChanges(clock);
+  const notifier = new Notifier(host, {
+    events: reconciler.healer.events,
+    deliver,
+    findings: problemObserver(host, {
+      reconciler,
+      schedule,
+      uploader,
+      isChanging: () => plannedChanges.isActive(),
+    }),
+  });
+  notifier.refresh();
   const metrics: MetricsEndpoint = new MetricsEndpoint(
     { host, startedAt, reconciler, schedule, uploader, plannedChanges },
     () => identity,
@@ -110,7 +124,7 @@ export async function startAgent(host: AgentHost & { readonly managed: ManagedFi
       adoption.close();
       await listener.close();
       metrics.close();
-      await Promise.all([uploader.close(), schedule.close(), certificates.close()]);
+      await Promise.all([notifier.close(), uploader.close(), schedule.close(), certificates.close()]);
       await reconciler.close();
       await rewrites.close();
     },
@@ -132,6 +146,7 @@ export async function startAgent(host: AgentHost & { readonly managed: ManagedFi
       installer,
       snapshots,
       schedule,
+      notifier,
       uploader,
       rewrites,
       metrics,
@@ -139,6 +154,7 @@ export async function startAgent(host: AgentHost & { readonly managed: ManagedFi
       onSpec: (applied) => {
         trustPeersOf(applied);
         reconciler.healer.wake();
+        notifier.refresh();
         uploader
           .configure()
           .catch((error: unknown) => log.error({ err: error }, 'cannot update the S3 credentials'));

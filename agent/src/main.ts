@@ -2,6 +2,7 @@
 import { ConfigError } from './host/config.js';
 import { program } from './program.js';
 import { workerArgument } from './uploads/job.js';
+import { webhookWorkerArgument } from './webhook/job.js';
 
 /** Exit codes match the coordinator's. */
 const exit = { ok: 0, failed: 1, usage: 2 } as const;
@@ -18,6 +19,8 @@ void main().then((code) => {
 async function main(): Promise<number> {
   try {
     if (process.argv[2] === workerArgument) await (await import('./uploads/worker.js')).runWorker();
+    else if (process.argv[2] === webhookWorkerArgument)
+      await (await import('./webhook/worker.js')).runWebhookWorker();
     else await program.parseAsync();
     return exit.ok;
   } catch (error) {

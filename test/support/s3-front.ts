@@ -88,7 +88,7 @@ export async function startProxy({ auth }: { auth?: string } = {}): Promise<Prox
   return { url: `http://127.0.0.1:${port}`, requests, stop };
 }
 
-async function listen(server: Server): Promise<{ port: number; stop(): Promise<void> }> {
+export async function listen(server: Server): Promise<{ port: number; stop(): Promise<void> }> {
   const [port] = (await freePorts(1)) as [number];
   const sockets = new Set<Socket>();
   server.on('connection', (socket) => sockets.add(socket.on('close', () => sockets.delete(socket))));
@@ -109,7 +109,7 @@ function reject(response: ServerResponse, status: number, code: string, nowMs = 
 }
 
 /** Returns the key, followed by the certificate. */
-function selfSignedCertificate(): string {
+export function selfSignedCertificate(): string {
   const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', '-'];
   const names = ['-subj', '/CN=S3 test', '-addext', `subjectAltName=IP:127.0.0.1,DNS:*.${virtualHostDomain}`];
   return execFileSync('openssl', ['req', '-x509', '-days', '2', ...key, ...names], {

@@ -13,6 +13,7 @@ import type { RewriteWatch } from '../rewrites/rewrite-watch.js';
 import type { SnapshotSchedule } from '../snapshots/schedule.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
 import type { Uploader } from '../uploads/uploader.js';
+import type { Notifier } from '../webhook/notifier.js';
 import type { Caller } from './listener.js';
 
 /**
@@ -30,6 +31,7 @@ export interface CallContext {
   readonly snapshots: Snapshots;
   readonly schedule: SnapshotSchedule;
   readonly uploader: Uploader;
+  readonly notifier: Notifier;
   readonly rewrites: RewriteWatch;
   readonly metrics: Pick<MetricsEndpoint, 'revoked'>;
   readonly plannedChanges: PlannedChanges;

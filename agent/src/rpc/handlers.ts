@@ -35,6 +35,7 @@ import { rehearsalHandlers } from './rehearsal-handlers.js';
 import { revocationHandlers } from './revocation-handlers.js';
 import { snapshotHandlers } from './snapshot-handlers.js';
 import { uploadHandlers } from './upload-handlers.js';
+import { webhookHandlers } from './webhook-handlers.js';
 
 const agentUnit = 'etcd-agent.service';
 
@@ -155,6 +156,7 @@ const answers: Handlers<AgentMethods, CallContext> = {
   ...revocationHandlers,
   ...snapshotHandlers,
   ...uploadHandlers,
+  ...webhookHandlers,
   ...operationHandlers,
 };
 

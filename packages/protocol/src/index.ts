@@ -152,5 +152,18 @@ export {
   storedSnapshotsMax,
 } from './schemas/stored-snapshots.js';
 export { type WaitCause, type WaitName, type WaitRule, waitCauses, waitRules } from './schemas/waits.js';
+export {
+  type DeliveryProblem,
+  type DeliveryResult,
+  deliveryResultSchema,
+  type WebhookConfig,
+  type WebhookSettings,
+  type WebhookStatus,
+  webhookConfigSchema,
+  webhookConfigText,
+  webhookSecretLengthMax,
+  webhookSettingsSchema,
+  webhookStatusSchema,
+} from './schemas/webhook.js';
 export { fileContextPattern } from './text/file-context.js';
 export { sizeText, timeText } from './text/quantities.js';

@@ -50,6 +50,7 @@ import {
   storedSnapshotSchema,
   storedSnapshotsMax,
 } from './schemas/stored-snapshots.js';
+import { deliveryResultSchema, webhookConfigSchema, webhookStatusSchema } from './schemas/webhook.js';
 
 /**
  * Maximum grace period that `defrag.announce` accepts. This is long enough to defragment an 8 GB database on a slow
@@ -318,6 +319,15 @@ export const agentMethods = defineMethods({
   's3.status': { roles: ['coordinator'], params: z.strictObject({}), result: uploadStatusSchema },
   /** Takes, verifies and uploads a snapshot now. It counts as a scheduled snapshot. Takes minutes for a large database. */
   's3.upload': { roles: ['coordinator'], params: z.strictObject({}), result: uploadResultSchema },
+  /** Stores the webhook's URL and credentials. Ignored unless the spec has `webhook`. No method returns them. */
+  'webhook.configure': {
+    roles: ['coordinator'],
+    params: z.strictObject({ config: webhookConfigSchema }),
+    result: z.strictObject({}),
+  },
+  'webhook.status': { roles: ['coordinator'], params: z.strictObject({}), result: webhookStatusSchema },
+  /** Posts a test message to the stored URL, without retrying. */
+  'webhook.test': { roles: ['coordinator'], params: z.strictObject({}), result: deliveryResultSchema },
   /**
    * Returns CSRs for etcd's server and peer certificates. Generates private keys of the requested type if necessary.
    * The keys never leave the host.

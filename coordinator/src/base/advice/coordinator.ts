@@ -129,6 +129,7 @@ export const commandsUsingState = [
   'topology',
   'ui',
   'upgrade',
+  'webhook',
 ] as const;
 
 /** Strips `--state` before a command is stored, because another user may reach the state directory by a different path. */

@@ -38,6 +38,7 @@ import { topologyRefusals } from './refusals/topology.js';
 import { uploadRefusals } from './refusals/uploads.js';
 import { usageRefusals } from './refusals/usage.js';
 import { walDirRefusals } from './refusals/wal-dir.js';
+import { webhookRefusals } from './refusals/webhook.js';
 
 export const refusals = {
   ...usageRefusals,
@@ -69,4 +70,5 @@ export const refusals = {
   ...topologyRefusals,
   ...uploadRefusals,
   ...walDirRefusals,
+  ...webhookRefusals,
 };

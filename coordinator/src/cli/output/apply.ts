@@ -23,11 +23,11 @@ export function plannedView(
   const { changes } = plan;
   const restarts = plan.kind === 'live' ? plan.waiting : [];
   const steps = applySteps(plan, request);
-  const uploaders = (plan.kind === 'live' && plan.uploaders) || [];
+  const outdated = plan.kind === 'live' ? [...(plan.uploaders ?? []), ...(plan.notifiers ?? [])] : [];
   return {
     document: { kind: 'Apply', outcome: 'planned', changes, restarts, steps },
     table: [changeLines(changes), ...(steps.length > 1 ? steps : [])].join('\n'),
-    exit: exitCode && changes.length + restarts.length + uploaders.length > 0 ? 'pending' : 'ok',
+    exit: exitCode && changes.length + restarts.length + outdated.length > 0 ? 'pending' : 'ok',
     notes: [...remarksOf(plan, observed), ...impactOf(plan, observed), ...notes],
   };
 }

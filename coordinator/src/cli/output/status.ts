@@ -16,6 +16,7 @@ import { resumeRotation, rotationLines } from '../../cluster/status/rotation.js'
 import { scheduledLines } from '../../cluster/status/scheduled-snapshots.js';
 import { uploadLines } from '../../cluster/status/uploaded-snapshots.js';
 import { verdictText } from '../../cluster/status/verdict.js';
+import { webhookAdvice, webhookLines } from '../../cluster/status/webhook-deliveries.js';
 import { isUndoing } from '../../operations/restore/run-operation.js';
 import { rotationAdvice } from '../../store/ca/rotation-record.js';
 import type { ClusterRecord } from '../../store/state/records.js';
@@ -51,6 +52,7 @@ export function statusDocument(status: ClusterStatus) {
     sights: status.reachability,
     snapshots: status.snapshots,
     uploads: status.uploads,
+    webhook: status.webhook ?? null,
     certificates: status.certificates,
     hardening: status.hardening,
     caExchange: status.rotation ?? null,
@@ -105,6 +107,7 @@ export function statusPage(status: ClusterStatus): string {
         : [`to be removed once every new node has joined: ${record.leaving.join(', ')}`],
     ),
     ...section(record === undefined ? [] : snapshotLines(status)),
+    ...webhookLines(status.webhook),
     '',
     certificateLine(certificates),
     ...certificateWarnings(certificates),
@@ -221,6 +224,7 @@ export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]
   for (const command of renewals(certificates)) next.add(`${coordinator()} ${command}`);
   if (status.snapshots.overdue) next.add(refusals.snapshotsOverdue().next);
   for (const line of uploadAdvice(status)) next.add(line);
+  for (const line of webhookAdvice(status.webhook)) next.add(line);
   const commands = withoutCommand([...next], 'status').map((line) => `next: ${line}`);
   // `explain` describes repairs, so it does not help if all nodes are healthy and snapshots are overdue.
   const explain =

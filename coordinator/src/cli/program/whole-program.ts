@@ -20,6 +20,7 @@ import { restoreCommands } from './restore-commands.js';
 import { snapshotCommands } from './snapshot-commands.js';
 import { stateCommands } from './state-commands.js';
 import { uiCommands } from './ui-commands.js';
+import { webhookCommands } from './webhook-commands.js';
 
 clusterCommands();
 etcdCommands();
@@ -36,6 +37,7 @@ recoveryCommands();
 stateCommands();
 backupCommands();
 auditCommands();
+webhookCommands();
 monitoringCommands();
 adoptCommands();
 uiCommands();

@@ -23,6 +23,6 @@ export async function withChangeAnnounced<T>(stateDir: string, act: () => Promis
 
 async function monitoredCluster(stateDir: string): Promise<Cluster | undefined> {
   const cluster = await openCluster(stateDir);
-  const hasWebhook = 'webhook' in cluster.topology && cluster.topology.webhook !== undefined;
+  const hasWebhook = cluster.topology.webhook !== undefined;
   return hasWebhook || (await hasMonitors(cluster.state)) ? cluster : undefined;
 }

@@ -8,7 +8,7 @@ import { Failure } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { Reached } from '../link/connect.js';
 import { enrolledNodes } from '../link/node-records.js';
-import { configureMissingUploads } from '../offsite/configure-uploads.js';
+import { sendMissingSecrets } from '../offsite/send-missing-secrets.js';
 import { type Answers, askAgents, type FailedAgent } from './ask-agents.js';
 import { saveClusterRecord } from './cluster-record.js';
 import { currentEtcdVersion } from './etcd-versions.js';
@@ -59,7 +59,7 @@ export async function publish(
     if (link.hello.generation < next.generation)
       await link.call('spec.apply', { spec: specs.find(({ node }) => node === name)! });
   });
-  await configureMissingUploads(cluster, reached.links);
+  await sendMissingSecrets(cluster, reached.links);
   return {
     record: next,
     updated: answers.answered.map(({ nodeAddress }) => nodeAddress.name),

@@ -10,11 +10,15 @@ import { maintenancePolicy } from '../../store/topology/maintenance-settings.js'
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { TopologyFile } from '../../store/topology/schema.js';
 import { snapshotPolicy } from '../../store/topology/snapshot-settings.js';
+import { webhookSettings } from '../../store/topology/webhook-settings.js';
 import type { Enrolled } from '../link/node-records.js';
 import { etcdSettingsOf, tuningOfNode } from './plan/tuning.js';
 
 export interface SpecInputs {
-  readonly topology: Pick<TopologyFile, 'name' | 'etcd' | 'healing' | 'snapshots' | 'maintenance'>;
+  readonly topology: Pick<
+    TopologyFile,
+    'name' | 'etcd' | 'healing' | 'snapshots' | 'maintenance' | 'webhook'
+  >;
   readonly nodeAddresses: readonly NodeAddress[];
   readonly record: Pick<
     ClusterRecord,
@@ -81,6 +85,7 @@ export function memberSpecs(
     ...(topology.snapshots === undefined ? {} : { snapshots: snapshotPolicy(topology.snapshots) }),
     ...(topology.snapshots?.s3 === undefined ? {} : { s3: topology.snapshots.s3 }),
     ...(topology.maintenance === undefined ? {} : { maintenance: maintenancePolicy(topology.maintenance) }),
+    ...(topology.webhook === undefined ? {} : { webhook: webhookSettings(topology.webhook) }),
     unwanted: [...record.unwanted].sort(),
     ...replacesOf(nodeAddress, record),
     ...(record.underWay === undefined ? {} : { hold: record.underWay }),
@@ -127,6 +132,7 @@ export function specDigests(inputs: SpecInputs): SpecDigests {
           snapshots: ___,
           s3: _s3,
           maintenance: _maintenance,
+          webhook: _webhook,
           unwanted: ____,
           replaces: _____,
           hold: ______,

@@ -41,6 +41,8 @@ export interface ClusterStatus {
   readonly snapshots: ReturnType<typeof scheduledSnapshots>;
   /** Null if the topology has no S3 destination. */
   readonly uploads: UploadedSnapshots | null;
+  /** Undefined if the topology has no webhook. Does not affect the verdict. */
+  readonly webhook: StatusFacts['webhook'];
   readonly certificates: readonly CertificateView[];
   readonly trust: Trust;
   readonly hardening: readonly HardeningItem[];
@@ -136,6 +138,7 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     reachability: reachabilityRows(agents.views),
     snapshots,
     uploads,
+    webhook: facts.webhook,
     certificates,
     trust,
     hardening: isTaking

@@ -5,7 +5,8 @@ import type { ClusterRecord } from '../../store/state/records.js';
 import { wantedNodes } from '../core/finished-record.js';
 import type { Cluster } from '../core/open-cluster.js';
 import type { NodeLink } from '../link/dial-node.js';
-import { readUploadConfig, uploadConfigDigest } from '../offsite/configure-uploads.js';
+import { secretDigest } from '../offsite/agent-secrets.js';
+import { readUploadConfig, uploadSecret } from '../offsite/configure-uploads.js';
 import { unchangedMs } from './schedule-history.js';
 import type { AgentUploads, UploadFacts } from './uploaded-snapshots.js';
 
@@ -38,7 +39,10 @@ export async function uploadFacts(
   if (record?.completedAt === undefined || record.underWay !== undefined) return undefined;
   const wanted = wantedNodes(cluster.nodeAddresses, record);
   // If the coordinator's files are unreadable, the agents' configuration may still be current.
-  const current = await readUploadConfig(cluster.state, settings).then(uploadConfigDigest, () => undefined);
+  const current = await readUploadConfig(cluster.state, settings).then(
+    (config) => secretDigest(uploadSecret, config),
+    () => undefined,
+  );
   const agents = wanted
     .flatMap(({ name }) => reported.find(({ node }) => node === name) ?? [])
     .map((agent) =>

@@ -36,6 +36,12 @@ import type { HashedCertificate } from './trust.js';
 import type { UnfinishedChange } from './unfinished-change.js';
 import { unfinishedChange } from './unfinished-change.js';
 import type { AgentUploads, UploadFacts } from './uploaded-snapshots.js';
+import {
+  type AgentWebhook,
+  agentWebhook,
+  type WebhookDeliveries,
+  webhookDeliveries,
+} from './webhook-deliveries.js';
 
 export interface AgentRow {
   readonly name: string;
@@ -68,6 +74,7 @@ export interface StatusFacts {
   /** Undefined if scheduled snapshots cannot be overdue. */
   readonly scheduleHistory: ScheduleHistory | undefined;
   readonly uploads?: UploadFacts | undefined;
+  readonly webhook?: WebhookDeliveries | undefined;
   readonly at: Date;
   /** The CA rotation in progress, if any. */
   readonly rotation: RotationRecord | undefined;
@@ -103,6 +110,7 @@ export async function gatherStatus(cluster: Cluster): Promise<StatusFacts> {
       scheduleHistory(cluster, record, agents.views),
     ),
     uploads: await uploadFacts(cluster, record, agents.uploads ?? []),
+    webhook: record && (await webhookDeliveries(cluster, wanted, agents.webhooks ?? [])),
     at: new Date(),
     rotation,
     certificates,
@@ -177,6 +185,7 @@ interface AgentsView {
   readonly hashed: HashedCertificate[];
   readonly caOutdated: boolean;
   readonly uploads?: readonly AgentUploads[];
+  readonly webhooks?: readonly AgentWebhook[];
   readonly adopted?: HardeningFacts['adopted'];
   readonly caKeyFiles?: HardeningFacts['caKeyFiles'];
   /** The reasons that reachable agents give for postponing self-healing. */
@@ -200,6 +209,7 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
   const rewritten = new Map<string, readonly RewrittenFile[]>();
   const newerSpecs: MemberSpec[] = [];
   const uploads: AgentUploads[] = [];
+  const webhooks: AgentWebhook[] = [];
   const s3 = topology.snapshots?.s3;
   const adopted = await readAdoptedPki(state);
   const keyFiles = new Map<string, readonly string[]>();
@@ -210,7 +220,7 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
       try {
         const spec = link.hello.generation > generation ? (await link.call('spec.get', {})).spec : null;
         if (spec !== null) newerSpecs.push(spec);
-        const [snapshot, view, status, changed, uploaded] = await Promise.all([
+        const [snapshot, view, status, changed, uploaded, webhook] = await Promise.all([
           // `viewMembers` queries etcd, so the agent need not open a connection to it.
           link.call('node.observe', { etcd: 'leave' }),
           // These calls are best effort. If they fail, the node still appears in the status output.
@@ -218,12 +228,14 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
           link.call('heal.status', {}).catch(() => undefined),
           link.call('files.rewritten', {}).catch(() => undefined),
           s3 && agentUploads(link, s3),
+          topology.webhook && agentWebhook(link),
         ]);
         snapshots.set(name, snapshot);
         if (adopted !== undefined) keyFiles.set(name, await caKeyFilesOn(link));
         if (view !== undefined) views.set(name, view);
         if (status !== undefined) healing.set(name, status);
         if (uploaded !== undefined) uploads.push(uploaded);
+        if (webhook !== undefined) webhooks.push(webhook);
         if (changed !== undefined) rewritten.set(name, changed.files);
       } catch (error) {
         snapshots.set(name, (error as Error).message);
@@ -271,6 +283,7 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
     certificates: hashed.map(({ sha256: _, ...each }) => each),
     hashed,
     uploads,
+    webhooks,
     adopted,
     caKeyFiles: nodeAddresses.map(({ name }) => ({ node: name, paths: keyFiles.get(name) ?? [] })),
     caOutdated: failures.some(({ failure }) => failure instanceof OutdatedCa),

@@ -77,6 +77,7 @@ export async function observeTake(
   refuseUnsettled(statuses);
   if (topology.maintenance !== undefined)
     requireAgents(await agentLevels(reached), 6, 'the maintenance section');
+  if (topology.webhook !== undefined) requireAgents(await agentLevels(reached), 7, 'the webhook section');
   const taken = takenNodes(record, statuses);
   const [hosts, found] = await Promise.all([
     inspectHosts(nodeAddresses, reached),

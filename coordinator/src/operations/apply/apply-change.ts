@@ -1,7 +1,7 @@
 /** Implements `coordinator apply`. Also used by `quota set`, which applies an edited copy of the stored topology. */
 
 import { effectiveQuota } from '@etcd-agent/etcd';
-import type { UploadConfig } from '@etcd-agent/protocol';
+import type { UploadConfig, WebhookConfig } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../base/context.js';
 import { refuseDuringRestore } from '../../cluster/core/finished-record.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
@@ -11,6 +11,7 @@ import type { Published } from '../../cluster/core/publish-specs.js';
 import { saveTopology } from '../../cluster/core/save-topology.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import { enrolledNodes } from '../../cluster/link/node-records.js';
+import type { SecretConfig } from '../../cluster/offsite/agent-secrets.js';
 import type { StateDraft } from '../../store/state/state-dir.js';
 import { changeLine, differences } from '../../store/topology/differences.js';
 import { keepRetention } from '../../store/topology/keep-retention.js';
@@ -28,7 +29,14 @@ import { rehearse } from '../rehearsal/rehearse.js';
 import { observeRestarts } from '../rolling/observe-restarts.js';
 import { outageText } from '../rolling/plan/check-restarts.js';
 import type { Change, Confirmation, Scope } from '../runner/change.js';
-import { observeUploads, rehearseUploads, sendUploads, type UploadsObserved } from './apply-uploads.js';
+import { appliedUploads, appliedWebhook } from './applied-secrets.js';
+import {
+  type AppliedSecret,
+  observeSecret,
+  rehearseSecret,
+  type SecretObserved,
+  sendTestedSecret,
+} from './apply-secrets.js';
 import { checkWalMoves } from './check-wal-moves.js';
 import { certifyMoves, executeApply } from './execute-apply.js';
 import { certifyHardening, hardeningWarnings } from './harden-certificates.js';
@@ -52,7 +60,8 @@ export interface ApplyObserved extends ApplyFacts {
   readonly clientNotes: readonly string[];
   /** Warnings shown if some of a removed node's certificates cannot be revoked. */
   readonly revocationNotes?: readonly string[];
-  readonly uploads?: UploadsObserved | undefined;
+  readonly uploads?: SecretObserved<UploadConfig> | undefined;
+  readonly webhook?: SecretObserved<WebhookConfig> | undefined;
 }
 
 /**
@@ -69,7 +78,7 @@ export function applyChange(
 ): ApplyChange {
   let issued: readonly IssuedNode[] = [];
   let authorities: StateDraft | undefined;
-  return withUploads(context, {
+  const change: ApplyChange = {
     action: 'apply',
     async observe(scope) {
       const cluster = await openCluster(context.stateDir);
@@ -146,19 +155,26 @@ export function applyChange(
       after:
         published === undefined ? {} : { generation: published.record.generation, told: published.updated },
     }),
-  });
+  };
+  const withUploads = withSecret(context, change, appliedUploads, ({ uploads }) => uploads);
+  return withSecret(context, withUploads, appliedWebhook, ({ webhook }) => webhook);
 }
 
-/** Adds the test of the S3 destination to the rehearsal, and the delivery of the credentials to the execution. */
-function withUploads(context: CommandContext, change: ApplyChange): ApplyChange {
-  let tested: UploadConfig | undefined;
+/** Adds the test of a secret to the rehearsal, and its delivery to the execution. */
+function withSecret<C extends SecretConfig>(
+  context: CommandContext,
+  change: ApplyChange,
+  applied: AppliedSecret<C>,
+  secretOf: (observed: ApplyObserved) => SecretObserved<C> | undefined,
+): ApplyChange {
+  let tested: C | undefined;
   const ownerOf = ({ cluster }: ApplyObserved) => ({ state: cluster.state, name: cluster.topology.name });
   return {
     ...change,
     rehearse(plan, observed) {
-      const { uploads, reached } = observed;
-      if (plan.kind !== 'live' || uploads === undefined) return change.rehearse!(plan, observed);
-      return rehearseUploads(context, ownerOf(observed), plan, uploads, reached.links).then(
+      const [secret, { links }] = [secretOf(observed), observed.reached];
+      if (plan.kind !== 'live' || secret === undefined) return change.rehearse!(plan, observed);
+      return rehearseSecret(applied, context, ownerOf(observed), plan, { observed: secret, links }).then(
         async (result) => {
           tested = result.tested;
           return [...result.warnings, ...((await change.rehearse!(plan, observed)) ?? [])];
@@ -169,8 +185,14 @@ function withUploads(context: CommandContext, change: ApplyChange): ApplyChange 
       const published = await change.execute(plan, observed, operation);
       const config = tested;
       if (published === undefined || config === undefined) return published;
-      return operation.step('send the S3 credentials', () =>
-        sendUploads(context, ownerOf(observed), config, observed.reached.links, published),
+      return operation.step(`send the ${applied.secret.label}`, () =>
+        sendTestedSecret(
+          applied,
+          context,
+          ownerOf(observed),
+          { config, links: observed.reached.links },
+          published,
+        ),
       );
     },
   };
@@ -234,7 +256,8 @@ async function observeApply(
       ...plaintextNotes(nodeAddresses, targets, plaintextUsers),
       ...(await monitoringNotes(cluster, targets)),
     ],
-    uploads: await observeUploads(state, target, file, reached.links),
+    uploads: await observeSecret(appliedUploads.secret, state, { target, file }, reached.links),
+    webhook: await observeSecret(appliedWebhook.secret, state, { target, file }, reached.links),
     revocationNotes: await unreportedWarnings(
       state,
       names.filter((node) => !targets.some(({ name }) => name === node)),

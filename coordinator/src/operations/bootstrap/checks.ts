@@ -5,6 +5,7 @@ import { Failure } from '../../base/failure.js';
 import { agentLevels } from '../../cluster/core/agent-level.js';
 import { requireAgents } from '../../cluster/core/plan/require-agents.js';
 import { readUploadConfig } from '../../cluster/offsite/configure-uploads.js';
+import { readWebhookConfig, webhookSecret } from '../../cluster/offsite/configure-webhook.js';
 import type { Finding } from '../../cluster/preflight/findings.js';
 import { judge } from '../../cluster/preflight/judge.js';
 import { runPreflight } from '../../cluster/preflight/run.js';
@@ -33,11 +34,37 @@ export class BootstrapChecks {
     return [...(await this.destination(observed)), ...(await this.rehearse(observed, unready))];
   }
 
+  /** Checks the webhook and the S3 destination, and returns any warnings. */
+  async destination(observed: Observed): Promise<string[]> {
+    return [...(await this.webhook(observed)), ...(await this.bucket(observed))];
+  }
+
+  /** An unusable file stops a new cluster, but not a rebuild or a change to a running cluster. */
+  private async webhook({
+    cluster: { topology },
+    links,
+    record,
+    reset,
+    situation,
+  }: Observed): Promise<string[]> {
+    const settings = webhookSecret.settingsOf(topology);
+    if (settings === undefined) return [];
+    requireAgents(await agentLevels({ links: links.all, failures: [] }), 7, 'the webhook section');
+    try {
+      await readWebhookConfig(settings);
+      return [];
+    } catch (error) {
+      const isNew = (record?.completedAt === undefined || reset) && situation.lost === undefined;
+      if (!(error instanceof Failure) || isNew) throw error;
+      return [`warning: new nodes will be unable to notify the webhook: ${error.parts.what}`];
+    }
+  }
+
   /**
    * Tests `snapshots.s3` from the connected agents that have no member yet, and returns any warnings. Each node is tested
    * only once. An unusable bucket stops a new cluster, but not a rebuild or a change to a running cluster.
    */
-  async destination({
+  private async bucket({
     cluster: { state, topology },
     links,
     record,

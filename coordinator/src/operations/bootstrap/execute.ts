@@ -10,7 +10,9 @@ import { distributeLogin, ensureLogin } from '../../cluster/core/etcd-login.js';
 import { wantedNodes } from '../../cluster/core/finished-record.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
 import { combineNodeFailures } from '../../cluster/link/connect.js';
-import { configureMissingUploads, configureUploads } from '../../cluster/offsite/configure-uploads.js';
+import { sendSecret } from '../../cluster/offsite/agent-secrets.js';
+import { uploadSecret } from '../../cluster/offsite/configure-uploads.js';
+import { sendMissingSecrets } from '../../cluster/offsite/send-missing-secrets.js';
 import type { Finding } from '../../cluster/preflight/findings.js';
 import { readAdoptedPki } from '../../store/ca/adopted.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
@@ -166,11 +168,15 @@ export class BootstrapExecution {
       link.call('spec.apply', { spec: specs.find(({ node }) => node === link.nodeAddress.name)! }),
     );
     const settings = topology.snapshots?.s3;
-    if (settings === undefined) return;
-    if (record.completedAt !== undefined || this.parts.situation.lost !== undefined)
-      return configureMissingUploads(this.parts.cluster, this.parts.links.named(nodes));
-    await configureUploads(this.parts.cluster, this.parts.links.named(nodes));
-    await claimDestination(state, topology.name, settings);
+    if (
+      settings !== undefined &&
+      record.completedAt === undefined &&
+      this.parts.situation.lost === undefined
+    ) {
+      await sendSecret(uploadSecret, this.parts.cluster, this.parts.links.named(nodes));
+      await claimDestination(state, topology.name, settings);
+    }
+    await sendMissingSecrets(this.parts.cluster, this.parts.links.named(nodes));
   }
 
   private async verify(report: PhaseReport): Promise<void> {
@@ -188,7 +194,7 @@ export class BootstrapExecution {
     });
     await ensureLogin(cluster.state, cluster.topology, links.named(nodeAddresses.map(({ name }) => name)));
     // An earlier run may have been interrupted between sending the specs and the credentials.
-    await configureMissingUploads(cluster, links.all);
+    await sendMissingSecrets(cluster, links.all);
     if (record.replaces.length > 0) await this.endReplacements(record);
     if (record.completedAt === undefined) {
       this.record = { ...record, completedAt: new Date().toISOString() };

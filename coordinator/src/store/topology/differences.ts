@@ -27,7 +27,8 @@ export function differences(before: Topology, after: Topology): Difference[] {
 }
 
 /** These durations keep their spelling in the parsed topology, but only their value has an effect. */
-const durationPaths = /^(healing\.\w+|snapshots\.(every|maxAge)|pki\.((ca\.|leaf\.)?expiry|caExpiry))$/;
+const durationPaths =
+  /^(healing\.\w+|webhook\.delay|snapshots\.(every|maxAge)|pki\.((ca\.|leaf\.)?expiry|caExpiry))$/;
 
 function isSameDuration({ path, before, after }: Difference): boolean {
   const ms = durationPaths.test(path) ? parseDuration(String(before)) : undefined;

@@ -11,6 +11,7 @@ import { nodeAddressesOf } from './node-addresses.js';
 import { plaintextOf } from './plaintext.js';
 import type { TopologyFile } from './schema.js';
 import { snapshotPolicy, snapshotSettings } from './snapshot-settings.js';
+import { webhookSection, webhookSettings } from './webhook-settings.js';
 
 type Values = Readonly<Record<string, unknown>>;
 type Node = TopologyFile['nodes'][number];
@@ -53,6 +54,11 @@ export function topologyFromSpecs(
     { snapshots: newest.snapshots && snapshotSettings(newest.snapshots, newest.s3) },
   );
   update([], { maintenance: stored.maintenance }, { maintenance: newest.maintenance });
+  update(
+    [],
+    { webhook: stored.webhook && webhookSection(webhookSettings(stored.webhook)) },
+    { webhook: newest.webhook && webhookSection(newest.webhook) },
+  );
 
   const nodes = nodesOf({ ...stored, agent, etcd }, newest, specs);
   const names = (list: readonly Node[]) => list.map(({ name }) => name).join();

@@ -63,7 +63,7 @@ export function changesMembers(changes: readonly Difference[]): boolean {
  */
 function isPolicy(change: Difference): boolean {
   return (
-    /^(healing\.|maintenance\b|snapshots$|snapshots\.|pki\.((ca|leaf)\.expiry|expiry|caExpiry)$|pki\.(etcdCa|peerCa|own|defaultHosts|adopted)\b)/.test(
+    /^(healing\.|maintenance\b|webhook\b|snapshots$|snapshots\.|pki\.((ca|leaf)\.expiry|expiry|caExpiry)$|pki\.(etcdCa|peerCa|own|defaultHosts|adopted)\b)/.test(
       change.path,
     ) || isInstall(change)
   );

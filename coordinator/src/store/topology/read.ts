@@ -45,7 +45,9 @@ type ReadNamed = (name: string, kind: 'text' | 'certificates') => string;
 
 /** Like `readTopology`, but parses a YAML string. `readNamed` is called to load each file that the YAML references. */
 export function parseTopology(text: string, label: string, readNamed: ReadNamed): TopologyReading {
-  const reading = readStrictYaml(text, topologySchema, label, { concealed: [['snapshots', 's3']] });
+  const reading = readStrictYaml(text, topologySchema, label, {
+    concealed: [['snapshots', 's3'], ['webhook']],
+  });
   if (reading.kind === 'problems') throw topologyFailure(label, reading.problems);
   const { value, locate } = reading;
   const findings = checkTopology(value).map((finding) => ({

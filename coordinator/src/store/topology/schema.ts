@@ -9,6 +9,7 @@ import { healingSchema } from './healing-settings.js';
 import { maintenanceSchema } from './maintenance-settings.js';
 import { duration, milliseconds, retention, size } from './quantities.js';
 import { snapshotsSchema } from './snapshot-settings.js';
+import { webhookSchema } from './webhook-settings.js';
 
 /** The maximum number of nodes: etcd's recommended limit of seven voters, plus two for migrating to new hosts. */
 export const nodesMax = 9;
@@ -258,6 +259,9 @@ export const topologySchema = z.strictObject({
   snapshots: snapshotsSchema.describe('Scheduled snapshots taken by the agents. Disabled if omitted.'),
   maintenance: maintenanceSchema.describe(
     'Automatic defragmentation and NOSPACE recovery. Disabled if omitted.',
+  ),
+  webhook: webhookSchema.describe(
+    'The receiver that the agents notify of repairs and problems. Disabled if omitted.',
   ),
   pki: z
     .strictObject({

@@ -81,6 +81,10 @@ maintenance:
   # Restrict routine defragmentation to a window. Clusters of one or two members need one.
   # window: { days: [sat, sun], from: "22:00", to: "04:00", timeZone: Europe/Berlin }
 
+# To have the agents post a message after a repair and when a person is needed, uncomment this:
+# webhook:
+#   urlFile: /etc/etcd-coordinator/webhook-url   # on this host; the URL is a secret
+
 # Certificate settings. key and names use cfssl syntax.
 pki:
   key: { algo: rsa, size: 4096 }     # or { algo: ecdsa, size: 256 }, which is much faster to generate

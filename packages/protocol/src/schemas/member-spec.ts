@@ -11,6 +11,7 @@ import { operationSchema, previousClusterSchema, previousClustersMax } from './o
 import { pathSchema } from './path.js';
 import { s3SettingsSchema } from './s3.js';
 import { snapshotPolicySchema } from './snapshot-policy.js';
+import { webhookSettingsSchema } from './webhook.js';
 
 const etcdUrl = z
   .string()
@@ -123,6 +124,8 @@ export const memberSpecSchema = z.strictObject({
   s3: s3SettingsSchema.optional(),
   /** Automatic compaction and defragmentation. If omitted, both are disabled. Requires agent level 6. */
   maintenance: maintenancePolicySchema.optional(),
+  /** If omitted, the agent sends no messages and deletes the webhook's URL. Requires agent level 7. */
+  webhook: webhookSettingsSchema.optional(),
   /** Nodes that an operator deliberately removed. They never rejoin automatically. */
   unwanted: z.array(nameSchema).max(9).default([]),
   /** The ID of the member that this node replaces. Set only if the host was reinstalled and lost its data. */

@@ -3,7 +3,7 @@ import { coordinator } from '../coordinator.js';
 import { shellWord } from '../shell-word.js';
 
 export const uploadRefusals = {
-  s3FileUnusable: () => ({
+  namedFileUnusable: () => ({
     next: 'correct the file or its path on this host, then run the same command again',
   }),
   noUploadRecipient: ({ file }: { file: string }) => ({

@@ -3,11 +3,12 @@ import type { MemberSpec } from '@etcd-agent/protocol';
 import { settingsOf } from '../../../store/topology/from-specs.js';
 import { healingSettings } from '../../../store/topology/healing-settings.js';
 import { snapshotSettings } from '../../../store/topology/snapshot-settings.js';
+import { webhookSection } from '../../../store/topology/webhook-settings.js';
 import { topologyKeys } from '../../inspect/plan/draft-topology.js';
 import type { StoredDocument } from './derive-topology.js';
 import type { FoundMember } from './refuse-take.js';
 
-/** Adds the settings of the newest spec. The operator's own `healing`, `snapshots` and `maintenance` sections take precedence. */
+/** Adds the settings of the newest spec. Except for `etcd`, the operator's own sections take precedence. */
 export function withPreviousSpecs(document: StoredDocument, specs: readonly MemberSpec[]): StoredDocument {
   const [newest] = specs.toSorted((a, b) => b.generation - a.generation);
   if (newest === undefined) return document;
@@ -17,6 +18,7 @@ export function withPreviousSpecs(document: StoredDocument, specs: readonly Memb
     healing: document.healing ?? healingSettings(newest.healing),
     snapshots: document.snapshots ?? (newest.snapshots && snapshotSettings(newest.snapshots, newest.s3)),
     maintenance: document.maintenance ?? newest.maintenance,
+    webhook: document.webhook ?? (newest.webhook && webhookSection(newest.webhook)),
   };
 }
 

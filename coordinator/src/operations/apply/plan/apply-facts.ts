@@ -33,6 +33,8 @@ export interface ApplyFacts {
   readonly live: LiveFacts | undefined;
   /** `outdated` lists the agents whose S3 credentials or recipients differ from the coordinator's files. */
   readonly uploads?: { readonly outdated: readonly string[] } | undefined;
+  /** The same for the webhook configuration. */
+  readonly webhook?: { readonly outdated: readonly string[] } | undefined;
 }
 
 export interface LiveFacts extends RestartFacts {
@@ -80,6 +82,8 @@ export interface LivePlan {
   readonly dropped: readonly string[];
   /** Nodes that receive a new S3 configuration. This can happen without any change to the topology. */
   readonly uploaders?: readonly string[] | undefined;
+  /** The same for the webhook configuration. */
+  readonly notifiers?: readonly string[] | undefined;
   /** The number of members before and after the whole change. */
   readonly voters: { readonly before: number; readonly after: number };
 }

@@ -45,6 +45,7 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   refuseUnknownNames(request, facts, record);
   refuseChanges(changes, record, { file, leaving: [...request.remove, ...(record.leaving ?? [])] });
   if (target.maintenance !== undefined) requireAgents(live.levels, 6, 'the maintenance section');
+  if (target.webhook !== undefined) requireAgents(live.levels, 7, 'the webhook section');
   const moves = planMoves(request, facts, record, live);
   checkPlaintext(cluster.nodeAddresses, nodeAddressesOf(target), live, request.disconnectClients === true);
   const added = addedNodes(changes);
@@ -113,6 +114,7 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
       .map(({ name }) => name)
       .filter((name) => !removals.leaving.includes(name) && !live.absent.includes(name)),
     uploaders: facts.uploads?.outdated,
+    notifiers: facts.webhook?.outdated,
     voters: { before: live.state.members.length, after: staying.length + added.length },
   };
 }
@@ -120,7 +122,16 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
 /** Returns a human-readable description of each step in the plan. */
 export function applySteps(plan: ApplyPlan, { canary }: ApplyRequest): string[] {
   if (plan.kind !== 'live') return plan.kind === 'store' ? ['store the topology'] : [];
-  const { removeFirst, certify, restarts, removeLast, rebuilt, leaving, uploaders = [] } = plan;
+  const {
+    removeFirst,
+    certify,
+    restarts,
+    removeLast,
+    rebuilt,
+    leaving,
+    uploaders = [],
+    notifiers = [],
+  } = plan;
   const remove = (node: string) => `remove ${node} from the cluster (irreversible)`;
   return [
     ...removeFirst.map(remove),
@@ -137,6 +148,7 @@ export function applySteps(plan: ApplyPlan, { canary }: ApplyRequest): string[] 
     ...leaving.map((node) => `keep ${node} until the new nodes have joined`),
     'store the topology and update the agents',
     ...(uploaders.length === 0 ? [] : [`send the S3 credentials to ${uploaders.join(', ')}`]),
+    ...(notifiers.length === 0 ? [] : [`send the webhook configuration to ${notifiers.join(', ')}`]),
     ...plan.dropped.map((node) => `revoke the certificates of ${node} (irreversible)`),
   ];
 }

@@ -1,0 +1,159 @@
+/** The notifier with real files, a scripted worker and a clock that runs a thousand times faster. */
+import { existsSync, mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { linuxFiles, systemClock } from '@etcd-agent/platform';
+import type { DeliveryResult, WebhookConfig } from '@etcd-agent/protocol';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import type { DeliveryJob } from './job.js';
+import { Notifier, type NotifierHost } from './notifier.js';
+import { problemTypes } from './plan/problem.js';
+import type { Findings } from './plan/problems.js';
+
+const config: WebhookConfig = { settings: { urlFile: '/url', delayMs: 4_000 }, url: 'http://127.0.0.1:1/' };
+const none = Object.fromEntries(problemTypes.map((type) => [type, []])) as unknown as Findings;
+const lost: Findings = { ...none, quorumLost: [{ summary: 'lost', detail: '', next: 'coordinator status' }] };
+const failure = (kind: string): DeliveryResult => ({
+  kind: 'failed',
+  problem: { kind, message: kind, likelyCause: '' },
+});
+const until = (check: () => unknown) => vi.waitFor(check, { timeout: 20_000, interval: 5 });
+
+function repair(newMemberId: string) {
+  const at = new Date().toISOString();
+  return { rule: 'rejoinDataGone', startedAt: at, endedAt: at, oldMemberId: '0', newMemberId };
+}
+
+function setUp() {
+  const stateDir = mkdtempSync(join(tmpdir(), 'notifier-'));
+  const keysDir = join(stateDir, 'keys');
+  mkdirSync(keysDir);
+  const notifiers: Notifier[] = [];
+  onTestFinished(async () => {
+    await Promise.all(notifiers.map((each) => each.close()));
+    rmSync(stateDir, { recursive: true });
+  });
+  const world = {
+    webhook: config.settings as WebhookConfig['settings'] | undefined,
+    history: [repair('old')],
+    findings: none,
+    isDiskFull: false,
+    answer: (_job: DeliveryJob): DeliveryResult | 'hang' => ({ kind: 'delivered' }),
+    attempts: 0,
+    sleeps: 0,
+    delivered: [] as string[],
+    events: [] as string[],
+    files: [join(keysDir, 'webhook.json'), join(stateDir, 'webhook.json')],
+    async start(given?: WebhookConfig) {
+      const notifier = new Notifier(host, {
+        events: {
+          record: async (kind, _rule, _text, evidence) => void world.events.push(`${kind} ${evidence?.kind}`),
+        },
+        findings: async () => world.findings,
+        async deliver(job, signal) {
+          world.attempts += 1;
+          const result = world.answer(job);
+          if (result === 'hang')
+            return new Promise((end) => signal.addEventListener('abort', () => end(failure('killed'))));
+          if (result.kind === 'delivered') world.delivered.push(`${job.message.status} ${job.message.key}`);
+          return result;
+        },
+      });
+      notifiers.push(notifier);
+      await notifier.configure(given);
+      return notifier;
+    },
+  };
+  const host = {
+    files: {
+      ...linuxFiles,
+      writeAtomic: (...args: Parameters<typeof linuxFiles.writeAtomic>) =>
+        world.isDiskFull ? Promise.reject(new Error('ENOSPC')) : linuxFiles.writeAtomic(...args),
+    },
+    paths: { stateDir, keysDir },
+    store: { spec: async () => ({ node: 'a', cluster: { name: 'prod' }, webhook: world.webhook }) },
+    heal: { read: async () => ({ history: world.history }) },
+    clock: {
+      now: () => new Date(),
+      monotonicMs: () => performance.now() * 1_000,
+      sleep(ms: number, signal: AbortSignal) {
+        world.sleeps += 1;
+        return systemClock.sleep(ms / 1_000, signal);
+      },
+    },
+    log: { error: () => {} },
+  } as unknown as NotifierHost;
+  return world;
+}
+
+test('without a webhook there is no timer, and a configuration is ignored', async () => {
+  const world = setUp();
+  world.webhook = undefined;
+  await world.start(config);
+  expect([world.sleeps, ...world.files.map(existsSync)]).toEqual([0, false, false]);
+});
+
+test('removing the webhook deletes the URL and the state', async () => {
+  const world = setUp();
+  const notifier = await world.start(config);
+  expect(world.files.map((file) => statSync(file).mode & 0o777)).toEqual([0o600, 0o600]);
+  world.webhook = undefined;
+  await notifier.configure();
+  expect(world.files.map(existsSync)).toEqual([false, false]);
+  await expect(notifier.test()).rejects.toMatchObject({ kind: 'refused' });
+});
+
+test('a hanging receiver blocks neither detection nor shutdown, and the next agent delivers the queue in order', async () => {
+  const world = setUp();
+  world.answer = () => 'hang';
+  const first = await world.start(config);
+  world.history.push(repair('new'));
+  world.findings = lost;
+  await until(async () =>
+    expect(await first.status()).toMatchObject({ queued: 2, firing: ['prod/quorumLost'] }),
+  );
+  await first.close();
+  expect(world.events).toEqual([]);
+  world.answer = () => ({ kind: 'delivered' });
+  world.findings = none;
+  await world.start();
+  await until(() =>
+    expect(world.delivered).toEqual([
+      'info prod/repaired/a/new',
+      'firing prod/quorumLost',
+      'resolved prod/quorumLost',
+    ]),
+  );
+});
+
+test('a repeated failure is one event, and a corrected URL receives the queue', async () => {
+  const world = setUp();
+  world.answer = (job) => (job.config.url === config.url ? failure('notFound') : { kind: 'delivered' });
+  world.findings = lost;
+  const notifier = await world.start(config);
+  await until(() => expect(world.attempts).toBeGreaterThan(2));
+  expect(world.events).toEqual(['failed notFound']);
+  expect((await notifier.status()).failure?.problem.kind).toBe('notFound');
+  await notifier.configure({ ...config, url: `${config.url}corrected` });
+  await until(async () => expect(await notifier.status()).toMatchObject({ queued: 0, failure: null }));
+  expect(world.delivered).toEqual(['firing prod/quorumLost']);
+});
+
+test('a message that the receiver rejects does not block the next one', async () => {
+  const world = setUp();
+  world.answer = ({ message }) =>
+    message.event === 'repaired' ? failure('rejected') : { kind: 'delivered' };
+  await world.start(config);
+  world.history.push(repair('new'));
+  world.findings = lost;
+  await until(() => expect(world.delivered).toEqual(['firing prod/quorumLost']));
+  expect(world.events).toContain('failed dropped');
+});
+
+test('a full disk does not stop the messages', async () => {
+  const world = setUp();
+  await world.start(config);
+  world.isDiskFull = true;
+  world.findings = lost;
+  await until(() => expect(world.delivered).toEqual(['firing prod/quorumLost']));
+});

@@ -1,0 +1,99 @@
+import { expect, test } from 'vitest';
+import { messageOf, testNotice } from './notice.js';
+import { planNotices, reminderMs, repairNotices, type Tracking } from './plan-notices.js';
+import { type Problem, problemTypes } from './problem.js';
+import type { Findings } from './problems.js';
+import { boundQueue, queuedMax, queuedMsMax, retryDelayMs } from './queue.js';
+
+const minuteMs = 60_000;
+const sender = { cluster: 'prod', reporter: 'etcd0' };
+const time = '2026-01-01T00:00:00.000Z';
+const problem: Problem = { summary: 'down', detail: '', next: 'coordinator status' };
+const none = Object.fromEntries(problemTypes.map((type) => [type, []])) as unknown as Findings;
+const down = (...nodes: string[]): Findings => ({
+  ...none,
+  nodeUnreachable: nodes.map((node) => ({ ...problem, node })),
+});
+
+/** Checks once a minute, and returns a line for each notice. */
+function replay(minutes: readonly (Findings | undefined | 'restart')[]): string[] {
+  let tracking: Tracking = { firing: [], changedAtMs: new Map() };
+  return minutes.flatMap((findings, minute) => {
+    if (findings === 'restart') {
+      tracking = { firing: tracking.firing, changedAtMs: new Map() };
+      return [];
+    }
+    const nowMs = minute * minuteMs;
+    const moment = { cluster: 'prod', delayMs: 5 * minuteMs, nowMs, wallMs: nowMs };
+    const planned = planNotices(tracking, findings, moment);
+    tracking = planned;
+    return planned.notices.map(({ status, key }) => `${minute} ${status} ${key}`);
+  });
+}
+const times = <T>(count: number, value: T): T[] => Array(count).fill(value);
+const fired = '5 firing prod/nodeUnreachable/a';
+
+test('a problem is reported once after the delay, and resolved a minute after its end', () => {
+  expect(replay([...times(10, down('a')), ...times(5, none)])).toEqual([
+    fired,
+    '11 resolved prod/nodeUnreachable/a',
+  ]);
+});
+
+test('a rolling reboot that takes longer than the delay reports nothing', () => {
+  expect(replay(['a', 'b', 'c', 'a'].flatMap((node) => times(4, down(node))))).toEqual([]);
+});
+
+test('a reported problem that comes and goes is not reported again', () => {
+  expect(replay([...times(6, down('a')), none, down('a'), none, down('a')])).toEqual([fired]);
+});
+
+test('a problem stays open while it cannot be observed, and is resolved after an agent restart', () => {
+  const unknown: Findings = { ...none, nodeUnreachable: 'unknown' };
+  expect(
+    replay([...times(6, down('a')), ...times(3, unknown), 'restart', undefined, down('a'), none, none]),
+  ).toEqual([fired, '13 resolved prod/nodeUnreachable/a']);
+});
+
+test('a problem can shorten or extend the delay', () => {
+  const findings = {
+    ...none,
+    quorumLost: [{ ...problem, delayMsMax: minuteMs }],
+    snapshotsOverdue: [{ ...problem, delayMsMin: 8 * minuteMs }],
+  };
+  expect(replay(times(10, findings))).toEqual(['1 firing prod/quorumLost', '8 firing prod/snapshotsOverdue']);
+});
+
+test('a lasting problem is repeated once a day', () => {
+  const day = reminderMs / minuteMs;
+  expect(replay(times(day + 100, down('a')))).toEqual([fired, `${day + 5} firing prod/nodeUnreachable/a`]);
+});
+
+test('each repair is announced once, under a key of its own', () => {
+  const repair = { rule: 'rejoinDataGone', startedMs: 0, endedMs: 1, oldMemberId: '0' };
+  const history = ['1', '2', '3'].map((newMemberId) => ({ ...repair, newMemberId }));
+  expect(repairNotices(history, ['1'], { cluster: 'prod', node: 'a' }).map(({ key }) => key)).toEqual([
+    'prod/repaired/a/2',
+    'prod/repaired/a/3',
+  ]);
+});
+
+test('text from the cluster cannot leave its code span or become a mention', () => {
+  const detail = 'key `@all` <!channel>\n<https://example.com|here>';
+  const message = messageOf({ ...testNotice(sender, 0), detail }, sender, time);
+  expect(message.text.split('\n')[1]).toMatch(/^`[^`<>]+`$/);
+  expect(message.detail).toBe(detail);
+});
+
+test('text is the only field of a message that chat receivers interpret', () => {
+  const interpreted = ['text', 'type', 'channel', 'username', 'props', 'priority', 'attachments', 'blocks'];
+  const fields = Object.keys(messageOf(testNotice(sender, 0), sender, time));
+  expect(fields.filter((field) => interpreted.includes(field))).toEqual(['text']);
+});
+
+test('the queue keeps the newest notices of the last day, and retries back off to a limit', () => {
+  const notices = Array.from({ length: queuedMax + 2 }, (_, at) => testNotice(sender, at));
+  expect(boundQueue(notices, 100)).toEqual({ queue: notices.slice(2), dropped: notices.slice(0, 2) });
+  expect(boundQueue(notices, queuedMsMax + queuedMax).queue).toEqual(notices.slice(-1));
+  expect([1, 2, 3, 2_000].map(retryDelayMs)).toEqual([5_000, 10_000, 20_000, 300_000]);
+});

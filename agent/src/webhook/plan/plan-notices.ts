@@ -1,0 +1,107 @@
+/** Decides when to report a problem, its end and a finished repair. */
+import { timeText } from '@etcd-agent/protocol';
+import type { Notice } from './notice.js';
+import { type Problem, type ProblemType, problemTypes } from './problem.js';
+import type { Findings } from './problems.js';
+
+export interface Tracking {
+  /** The latest notice of each problem that has been reported and is not resolved. */
+  readonly firing: readonly Notice[];
+  /** By key, the monotonic time at which an unreported problem appeared or a reported one disappeared. */
+  readonly changedAtMs: ReadonlyMap<string, number>;
+}
+
+interface Moment {
+  readonly cluster: string;
+  readonly delayMs: number;
+  readonly nowMs: number;
+  readonly wallMs: number;
+}
+
+/** A problem must be gone for this long, so that one that comes and goes is reported only once. */
+const resolveMsMax = 60_000;
+/** A lasting problem is reported again, in case its message was dropped or overlooked. */
+export const reminderMs = 24 * 3_600_000;
+const detailLengthMax = 500;
+
+/** Without findings, for example just after the agent has started, every problem keeps its state. */
+export function planNotices(
+  before: Tracking,
+  findings: Findings | undefined,
+  moment: Moment,
+): Tracking & { readonly notices: readonly Notice[] } {
+  const { delayMs, nowMs, wallMs } = moment;
+  const firing = new Map(before.firing.map((notice) => [notice.key, notice]));
+  const changedAtMs = new Map<string, number>();
+  const notices: Notice[] = [];
+  const hasLasted = (key: string, ms: number) => {
+    const atMs = before.changedAtMs.get(key) ?? nowMs;
+    if (nowMs - atMs < ms) changedAtMs.set(key, atMs);
+    return nowMs - atMs >= ms;
+  };
+  for (const type of problemTypes) {
+    const check = findings?.[type] ?? 'unknown';
+    if (check === 'unknown') continue;
+    const present = check.map((problem) => ({ problem, notice: noticeOf(type, problem, moment) }));
+    for (const { problem, notice } of present) {
+      const { delayMsMin = 0, delayMsMax = delayMs } = problem;
+      const reported = firing.get(notice.key);
+      const isDue =
+        reported === undefined
+          ? hasLasted(notice.key, Math.max(delayMsMin, Math.min(delayMs, delayMsMax)))
+          : Math.abs(wallMs - reported.wallMs) >= reminderMs;
+      if (!isDue) continue;
+      firing.set(notice.key, notice);
+      notices.push(notice);
+    }
+    for (const reported of before.firing) {
+      if (reported.event !== type || present.some(({ notice }) => notice.key === reported.key)) continue;
+      if (!hasLasted(reported.key, Math.min(delayMs, resolveMsMax))) continue;
+      firing.delete(reported.key);
+      notices.push({ ...reported, status: 'resolved', detail: '', next: 'coordinator status', wallMs });
+    }
+  }
+  return { firing: [...firing.values()], changedAtMs, notices };
+}
+
+function noticeOf(type: ProblemType, problem: Problem, { cluster, wallMs }: Moment): Notice {
+  const { node, alarm, summary, detail, next } = problem;
+  return {
+    key: [cluster, type, node ?? alarm].filter((part) => part !== undefined).join('/'),
+    status: 'firing',
+    event: type,
+    node: node ?? null,
+    summary,
+    detail: detail.slice(0, detailLengthMax),
+    next,
+    wallMs,
+  };
+}
+
+interface Repair {
+  readonly rule: string;
+  readonly startedMs: number;
+  readonly endedMs: number;
+  readonly oldMemberId: string;
+  readonly newMemberId: string;
+}
+
+/** Returns a notice for each repair whose new member ID is not in `announced`. */
+export function repairNotices(
+  history: readonly Repair[],
+  announced: readonly string[],
+  { cluster, node }: { readonly cluster: string; readonly node: string },
+): Notice[] {
+  return history
+    .filter(({ newMemberId }) => !announced.includes(newMemberId))
+    .map(({ rule, startedMs, endedMs, oldMemberId, newMemberId }) => ({
+      key: `${cluster}/repaired/${node}/${newMemberId}`,
+      status: 'info',
+      event: 'repaired',
+      node,
+      summary: `the member on ${node} was repaired`,
+      detail: `${rule}: member ${oldMemberId} was replaced by ${newMemberId} in ${timeText(Math.max(0, endedMs - startedMs))}`,
+      next: `coordinator events --node ${node} --since 24h`,
+      wallMs: endedMs,
+    }));
+}

@@ -1,0 +1,143 @@
+import { expect, test } from 'vitest';
+import type { ObservedState } from '../../heal/plan/observed-state.js';
+import { planHeal } from '../../heal/plan/plan-heal.js';
+import {
+  cluster,
+  id,
+  journal,
+  observed,
+  peer,
+  silent,
+  stopped,
+  wiped,
+} from '../../heal/plan/testdata/observed-states.js';
+import { data, me } from '../../heal/plan/testdata/plan-assertions.js';
+import { findProblems, type ProblemFacts } from './problems.js';
+
+const hourMs = 3_600_000;
+const later = '2027-01-01T00:00:00Z';
+const noQuorum = { kind: 'unknown', why: 'timeout', answering: 1 } as const;
+const hostDown = observed({ cluster: cluster([1, 2, 3], [1, 2]), peers: [peer(1), silent(3)] });
+const isolated = observed({ cluster: noQuorum, peers: [silent(1), silent(3)] });
+
+function findings(state: ObservedState, change: Partial<ProblemFacts> = {}) {
+  const { waiting } = planHeal(state);
+  return findProblems({
+    observed: state,
+    waiting,
+    isChanging: false,
+    expiring: [],
+    repairMs: undefined,
+    backups: undefined,
+    ...change,
+  });
+}
+
+function present(state: ObservedState, change: Partial<ProblemFacts> = {}): string[] {
+  return Object.entries(findings(state, change)).flatMap(([type, check]) =>
+    check === 'unknown' ? [] : check.map(({ node, alarm }) => `${type} ${node ?? alarm ?? ''}`.trim()),
+  );
+}
+
+function backups(change: Partial<NonNullable<ProblemFacts['backups']>>): Partial<ProblemFacts> {
+  return { backups: { everyMs: hourMs, ageMs: 0, failure: undefined, uploads: undefined, ...change } };
+}
+
+test('a healthy cluster has no problem of any type', () => {
+  expect(Object.values(findings(observed())).flat()).toEqual([]);
+});
+
+test('the peers of a dead host report it, also if only its agent is dead', () => {
+  expect(present(hostDown)).toEqual(['nodeUnreachable etcd3']);
+  expect(present(observed({ peers: [peer(1), silent(3)] }))).toEqual(['nodeUnreachable etcd3']);
+  expect(present({ ...hostDown, me: me({ unwanted: ['etcd3'] }) })).toEqual([]);
+});
+
+test('an agent without a quorum reports that and does not blame its peers', () => {
+  expect(present(isolated)).toEqual(['quorumLost']);
+  expect(findings(isolated)).toMatchObject({ nodeUnreachable: 'unknown', alarmActive: 'unknown' });
+});
+
+test('a lost quorum is reported even if another rule hides it from the healing plan', () => {
+  const state = wiped({ cluster: noQuorum, peers: [silent(1), silent(3)] });
+  expect(planHeal(state).waiting.map(({ rule }) => rule)).not.toContain('quorumLost');
+  expect(present(state)).toContain('quorumLost');
+});
+
+test("the quorum is not lost while another agent's member serves reads", () => {
+  expect(present(observed({ ...stopped(), cluster: noQuorum }))).toEqual(['repairBlocked etcd2']);
+});
+
+test('a repair is a problem only if it needs a person or takes more than 30 minutes', () => {
+  const repairing = wiped({ journal: journal() });
+  expect(present(repairing, { waiting: [], repairMs: 20 * 60_000 })).toEqual([]);
+  expect(present(repairing, { waiting: [], repairMs: hourMs })).toEqual(['repairBlocked etcd2']);
+  const waiting = [{ rule: 'resumeRepair', cause: 'otherDisk', reason: 'the volume is missing' }];
+  expect(findings(repairing, { waiting, repairMs: 0 }).repairBlocked).toMatchObject([
+    { detail: 'the volume is missing' },
+  ]);
+  const newDisk = wiped({ data: data({ ...wiped().data, fileSystem: 'other' }) });
+  expect(findings(newDisk).repairBlocked).toMatchObject([{ next: 'coordinator explain etcd2' }]);
+});
+
+test('a pause or a command hides stopped hosts and members, but not a lost quorum', () => {
+  const pause = { until: later, reason: 'rack maintenance', by: 'ops' };
+  expect(present({ ...hostDown, pause })).toEqual([]);
+  expect(present(hostDown, { isChanging: true })).toEqual([]);
+  expect(present(observed(stopped()), { isChanging: true })).toEqual([]);
+  expect(present({ ...isolated, pause }, { isChanging: true })).toEqual(['quorumLost']);
+});
+
+test('the outage of a restore is a problem only once its command is gone', () => {
+  const restoring = { ...isolated, me: me({ underOperation: { operation: 'a', command: 'restore' } }) };
+  expect(present(restoring, { isChanging: true })).toEqual([]);
+  expect(present(restoring)).toEqual(['quorumLost', 'restoreUnfinished']);
+});
+
+test('an alarm is one problem, however many members raised it', () => {
+  const alarms = [1, 3].map((node) => ({ type: 'NOSPACE' as const, memberId: id(node) }));
+  expect(present(observed({ cluster: cluster([1, 2, 3], [1, 2, 3], { alarms }) }))).toEqual([
+    'alarmActive NOSPACE',
+  ]);
+});
+
+test('a full quota is a problem of the cluster, and its message names no key prefix', () => {
+  const waiting = [{ rule: 'quotaFull', reason: 'the largest prefix is /customers/' }];
+  expect(present(observed(), { waiting })).toEqual(['quotaFull']);
+  expect(JSON.stringify(findings(observed(), { waiting }))).not.toContain('customers');
+});
+
+test('a rollback and an expiring certificate are problems of the node', () => {
+  const waiting = [{ rule: 'rolledBack', reason: 'etcd exited' }];
+  const expiring = [{ name: 'peer', notAfter: later }];
+  expect(present(observed(), { waiting, expiring })).toEqual([
+    'rolledBack etcd2',
+    'certificateExpiring etcd2',
+  ]);
+});
+
+test('snapshots are overdue if no agent has one from the last two intervals', () => {
+  const ages = (ageMs: number | null) =>
+    observed({ peers: [peer(1, { snapshotAgeMs: ageMs }), peer(3, { snapshotAgeMs: null })] });
+  const old = backups({ ageMs: 3 * hourMs });
+  expect(present(ages(hourMs), old)).toEqual([]);
+  expect(present(ages(null), old)).toEqual(['snapshotsOverdue']);
+  expect(findings(ages(null), backups({ ageMs: null })).snapshotsOverdue).toMatchObject([
+    { delayMsMin: 2 * hourMs },
+  ]);
+  expect(findings(hostDown, old).snapshotsOverdue).toBe('unknown');
+  expect(present(hostDown, backups({ ageMs: 3 * hourMs, failure: 'disk full' }))).toContain(
+    'snapshotsOverdue',
+  );
+});
+
+test('uploads are a problem after failing for two intervals', () => {
+  const failing = (ms: number) =>
+    backups({ uploads: { isConfigured: true, failure: { forMs: ms, message: 'no route' } } });
+  expect(present(observed(), failing(hourMs))).toEqual([]);
+  expect(present(observed(), failing(3 * hourMs))).toEqual(['uploadsFailing etcd2']);
+});
+
+test('a removed node resolves everything', () => {
+  expect(Object.values(findings({ ...isolated, me: me({ unwantedBy: 'its spec' }) })).flat()).toEqual([]);
+});

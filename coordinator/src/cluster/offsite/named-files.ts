@@ -1,0 +1,40 @@
+/** Reads files that the topology names. They stay on the coordinator's host and are never copied into the state. */
+import { readFile, stat } from 'node:fs/promises';
+import { decodeCertificateFile, PkiError } from '@etcd-agent/pki';
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+
+/** Large enough for a distribution's whole CA bundle. */
+const fileBytesMax = 512 * 1024;
+
+/** Returns the certificates in PEM format. Throws Failure if the file is unreadable or has none. */
+export async function readCaFile(path: string, kind: string): Promise<string> {
+  const bytes = await readSmallFile(path, kind);
+  try {
+    // Decoding drops a private key that is stored in the same file.
+    return decodeCertificateFile(bytes, path).join('');
+  } catch (error) {
+    if (!(error instanceof PkiError)) throw error;
+    throw new Failure({
+      exit: 'usage',
+      what: `cannot use the ${kind}: ${error.message}`,
+      ...refusals.namedFileUnusable(),
+    });
+  }
+}
+
+/** Throws Failure if the file is unreadable or too large. `kind` names it in the message. */
+export async function readSmallFile(path: string, kind: string): Promise<Buffer> {
+  const unusable = (why: string) =>
+    new Failure({
+      exit: 'usage',
+      what: `cannot read the ${kind} ${path}: ${why}`,
+      ...refusals.namedFileUnusable(),
+    });
+  const rethrow = ({ code }: NodeJS.ErrnoException): never => {
+    throw unusable(code === 'ENOENT' ? 'no such file' : (code ?? 'unknown error'));
+  };
+  const status = await stat(path).catch(rethrow);
+  if (status.isCharacterDevice() || status.size > fileBytesMax) throw unusable('it is not a small text file');
+  return readFile(path).catch(rethrow);
+}

@@ -1,0 +1,89 @@
+/** Collects and summarizes the state of the agents' webhook deliveries for `status`. */
+import { isDeepStrictEqual } from 'node:util';
+import { type DeliveryProblem, timeText, type WebhookStatus } from '@etcd-agent/protocol';
+import { refusals } from '../../base/advice/refusals.js';
+import type { Cluster } from '../core/open-cluster.js';
+import type { NodeLink } from '../link/dial-node.js';
+import { secretDigest } from '../offsite/agent-secrets.js';
+import { readWebhookConfig, webhookSecret } from '../offsite/configure-webhook.js';
+
+export interface AgentWebhook extends WebhookStatus {
+  readonly node: string;
+  /** The agent's wall-clock time. */
+  readonly nowMs: number;
+}
+
+export interface WebhookDeliveries {
+  /** The keys of the problems that an agent has reported and not yet resolved. */
+  readonly firing: readonly string[];
+  /** The agents whose latest delivery failed. */
+  readonly failures: readonly (DeliveryProblem & {
+    readonly node: string;
+    readonly forMs: number;
+    readonly queued: number;
+  })[];
+  /** The agents whose configuration is missing or differs from the coordinator's files. */
+  readonly unconfigured: readonly string[];
+}
+
+/** Returns undefined if the agent does not answer. */
+export async function agentWebhook(link: NodeLink): Promise<AgentWebhook | undefined> {
+  const status = await link.call('webhook.status', {}).catch(() => undefined);
+  return status && { ...status, node: link.nodeAddress.name, nowMs: Date.now() + link.clock.offsetMs };
+}
+
+/** Returns undefined if the topology has no webhook. */
+export async function webhookDeliveries(
+  { topology }: Pick<Cluster, 'topology'>,
+  wanted: readonly { readonly name: string }[],
+  reported: readonly AgentWebhook[],
+): Promise<WebhookDeliveries | undefined> {
+  const settings = webhookSecret.settingsOf(topology);
+  if (settings === undefined) return undefined;
+  // If the coordinator's files are unreadable, the agents' configuration may still be current.
+  const current = await readWebhookConfig(settings).then(
+    (config) => secretDigest(webhookSecret, config),
+    () => undefined,
+  );
+  const agents = wanted.flatMap(({ name }) => reported.find(({ node }) => node === name) ?? []);
+  return {
+    firing: [...new Set(agents.flatMap(({ firing }) => firing))].sort(),
+    failures: agents.flatMap(({ node, failure, queued, nowMs }) =>
+      failure === null
+        ? []
+        : {
+            node,
+            ...failure.problem,
+            queued,
+            forMs: Math.max(0, Math.round(nowMs - Date.parse(failure.since))),
+          },
+    ),
+    unconfigured: agents
+      .filter(({ config }) =>
+        current === undefined ? !isDeepStrictEqual(config?.settings, settings) : config?.sha256 !== current,
+      )
+      .map(({ node }) => node),
+  };
+}
+
+export function webhookLines(webhook: WebhookDeliveries | undefined): string[] {
+  if (webhook === undefined) return [];
+  const { firing, failures, unconfigured } = webhook;
+  const problems = firing.length === 0 ? 'no open problems' : `open problems: ${firing.join(', ')}`;
+  return [
+    `webhook: ${problems}${failures.length === 0 ? '' : '; deliveries are FAILING'}`,
+    ...failures.map(
+      ({ node, message, likelyCause, forMs, queued }) =>
+        `  ${node}: failing for ${timeText(forMs)}, ${queued} queued: ${message}. ${likelyCause}`,
+    ),
+    ...(unconfigured.length === 0
+      ? []
+      : [`  missing or outdated configuration on ${unconfigured.join(', ')}`]),
+  ];
+}
+
+export function webhookAdvice(webhook: WebhookDeliveries | undefined): string[] {
+  if (webhook === undefined) return [];
+  if (webhook.unconfigured.length > 0) return [refusals.sendWebhookConfig().next];
+  return webhook.failures.length > 0 ? [refusals.testWebhook().next] : [];
+}

@@ -1,0 +1,192 @@
+/** Real agents post to a loopback receiver, over TLS with a private CA and through a proxy. The tests run in order. */
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:https';
+import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
+import { beforeAll, expect, test } from 'vitest';
+import { describeOutcome, type TestNode, waitFor } from '../support/index.js';
+import { listen, selfSignedCertificate, startProxy } from '../support/s3-front.js';
+import { thoroughTest } from '../support/thorough.js';
+import { eventLines } from '../worlds/loopback/agent-record.js';
+import { hang, powerOff, wipe } from '../worlds/loopback/faults.js';
+import { HealingWorld } from '../worlds/loopback/healing-world.js';
+
+interface Message {
+  readonly key: string;
+  readonly status: string;
+  readonly reporter: string;
+}
+
+/** Every secret contains this text. */
+const marker = 'Zq7confidential';
+const waitMs = 120_000;
+const receiver = { port: 0, path: `/hook/${marker}?v=1`, hangs: false, hung: 0, messages: [] as Message[] };
+let world: HealingWorld;
+let proxy: Awaited<ReturnType<typeof startProxy>>;
+let topology: string;
+/** Everything that the coordinator has printed. */
+let printed = '';
+
+const file = (name: string) => join(world.cluster.dir, name);
+const url = (path: string) => `https://127.0.0.1:${receiver.port}${path}\n`;
+const nodes = () => world.nodes as [TestNode, TestNode, TestNode];
+
+function withWebhook(dir: string, change: object = {}): string {
+  const files = ['urlFile', 'authorizationFile', 'caFile', 'proxyAuthFile'].map((key) => [
+    key,
+    join(dir, key),
+  ]);
+  return `${topology}webhook: ${JSON.stringify({ ...Object.fromEntries(files), proxy: proxy.url, ...change })}\n`;
+}
+
+async function run(args: readonly string[], code = 0) {
+  const outcome = await world.cluster.coordinator([...args, '-o', 'json'], { timeoutMs: waitMs });
+  printed += outcome.stdout + outcome.stderr;
+  expect(outcome.code, describeOutcome(outcome)).toBe(code);
+  return JSON.parse(outcome.stdout || '{}');
+}
+
+function apply(text: string, code = 0) {
+  world.cluster.writeTopology(text);
+  return run(['apply', '-f', world.cluster.topologyFile, '--yes'], code);
+}
+
+function received(key: string, status: string, { name }: TestNode): Promise<Message> {
+  const matches = (each: Message) => each.key === key && each.status === status && each.reporter === name;
+  return world.orTold(
+    waitFor(`${key} (${status}) from ${name}`, () => receiver.messages.find(matches), waitMs),
+  );
+}
+
+beforeAll(async () => {
+  const pem = selfSignedCertificate();
+  const server = createServer({ key: pem, cert: pem }, (request, response) => {
+    if (receiver.hangs) return void receiver.hung++;
+    if (request.url !== receiver.path || request.headers.authorization !== `Bearer ${marker}`)
+      return void response.writeHead(404).end(request.url);
+    json(request).then(
+      (message) => response.end(String(receiver.messages.push(message as Message))),
+      () => {},
+    );
+  });
+  const listening = await listen(server);
+  receiver.port = listening.port;
+  proxy = await startProxy({ auth: `ops:${marker}` });
+  world = await HealingWorld.start({
+    arrange(cluster) {
+      const contents = {
+        urlFile: url(receiver.path),
+        authorizationFile: `Bearer ${marker}\n`,
+        caFile: pem.slice(pem.indexOf('-----BEGIN CERTIFICATE')),
+        proxyAuthFile: `ops:${marker}\n`,
+      };
+      for (const [name, text] of Object.entries(contents)) writeFileSync(join(cluster.dir, name), text);
+      topology = readFileSync(cluster.topologyFile, 'utf8');
+      cluster.writeTopology(withWebhook(cluster.dir));
+    },
+  });
+  return () => Promise.all([world.close(), listening.stop(), proxy.stop()]);
+}, 180_000);
+
+test('after the bootstrap, every agent can send a test message', async () => {
+  await run(['webhook', 'test']);
+  expect(
+    receiver.messages
+      .splice(0)
+      .map(({ reporter }) => reporter)
+      .sort(),
+  ).toEqual(nodes().map(({ name }) => name));
+  expect(proxy.requests).toHaveLength(3);
+});
+
+test('a wipe is repaired while the receiver is dead, and the message survives an agent restart', async () => {
+  const [node] = nodes();
+  receiver.hangs = true;
+  await world.round(() => wipe(node, 'killed'), { repaired: [node] });
+  await waitFor('a delivery attempt', () => receiver.hung > 0, waitMs);
+  await node.endAgent('SIGTERM');
+  // An agent that had waited for the receiver would have recorded the timeout.
+  expect(eventLines(node).filter((line) => line.startsWith('failed webhook'))).toEqual([]);
+  receiver.hangs = false;
+  await node.startAgent();
+  const message = await received(`test/repaired/${node.name}/${await world.memberId(node)}`, 'info', node);
+  expect(message).toMatchObject({
+    cluster: 'test',
+    node: node.name,
+    text: expect.stringContaining(node.name),
+    next: expect.stringMatching(/^coordinator events /),
+  });
+  expect(receiver.messages.splice(0)).toEqual([message]);
+});
+
+test('a wrong URL appears in status and events, and correcting it restarts no etcd', async () => {
+  const pids = world.cluster.etcdPids();
+  await apply(withWebhook(world.cluster.dir, { url: url(receiver.path) }), 2);
+  writeFileSync(file('urlFile'), `htps://${marker}`);
+  await apply(withWebhook(world.cluster.dir), 2);
+  writeFileSync(file('urlFile'), url(`/revoked/${marker}`));
+  await apply(withWebhook(world.cluster.dir));
+  await run(['webhook', 'test'], 1);
+  writeFileSync(file('urlFile'), url(receiver.path));
+  expect((await run(['status'])).webhook).toMatchObject({
+    failures: nodes().map(({ name }) => ({ node: name, kind: 'notFound' })),
+    unconfigured: nodes().map(({ name }) => name),
+  });
+  for (const node of nodes()) expect(eventLines(node).join('\n')).toMatch(/^failed webhook .*404/m);
+  await apply(withWebhook(world.cluster.dir, { delay: '1s' }));
+  expect(world.cluster.etcdPids()).toEqual(pids);
+});
+
+thoroughTest(
+  'a rolling restart sends nothing, even if a member is down for longer than the delay',
+  async () => {
+    await run(['restart', '--yes']);
+    expect((await run(['status'])).webhook.firing).toEqual([]);
+    expect(receiver.messages).toEqual([]);
+  },
+);
+
+test('a lost quorum is reported under one key, and so is its end, also by a restarted agent', async () => {
+  const [first, second, third] = nodes();
+  // Their agents cannot restart the hung members, because they are not running.
+  await Promise.all([second.endAgent(), third.endAgent()]);
+  for (const node of [second, third]) hang(node);
+  await received('test/quorumLost', 'firing', first);
+  await first.endAgent();
+  for (const node of [second, third]) process.kill(node.etcdPid()!, 'SIGCONT');
+  await Promise.all(nodes().map((node) => node.startAgent()));
+  await received('test/quorumLost', 'resolved', first);
+});
+
+thoroughTest('both peers report a dead host under the same key', async () => {
+  const [first, second, third] = nodes();
+  const key = `test/nodeUnreachable/${third.name}`;
+  await waitFor(
+    'no open problems',
+    async () => (await run(['status'])).webhook.firing.length === 0,
+    waitMs,
+    1_000,
+  );
+  receiver.messages.length = 0;
+  await powerOff(third);
+  await Promise.all([first, second].map((node) => received(key, 'firing', node)));
+  await third.startAgent();
+  await Promise.all([first, second].map((node) => received(key, 'resolved', node)));
+});
+
+test("the secrets are only in the agents' private file, which is deleted with the section", async () => {
+  await world.whole(waitMs);
+  await run(['support-bundle', file('bundle.tar.gz')]);
+  mkdirSync(file('bundle'));
+  execFileSync('tar', ['-xzf', file('bundle.tar.gz'), '-C', file('bundle')]);
+  const stored = nodes().map(({ stateDir }) => join(stateDir, 'keys', 'webhook.json'));
+  const directories = [file('bundle'), world.cluster.stateDir, ...nodes().map(({ dir }) => dir)];
+  expect(readdirSync(file('bundle'))).not.toEqual([]);
+  const found = execFileSync('grep', ['-rlsF', '-D', 'skip', marker, ...directories], { encoding: 'utf8' });
+  expect(found.trim().split('\n').sort()).toEqual(stored);
+  expect(stored.map((path) => statSync(path).mode & 0o777)).toEqual([0o600, 0o600, 0o600]);
+  expect(printed + JSON.stringify(receiver.messages)).not.toContain(marker);
+  await apply(topology);
+  await waitFor('the deletion of the secrets', () => !stored.some(existsSync), waitMs);
+});
