@@ -23,6 +23,5 @@ export async function withChangeAnnounced<T>(stateDir: string, act: () => Promis
 
 async function monitoredCluster(stateDir: string): Promise<Cluster | undefined> {
   const cluster = await openCluster(stateDir);
-  const hasWebhook = cluster.topology.webhook !== undefined;
-  return hasWebhook || (await hasMonitors(cluster.state)) ? cluster : undefined;
+  return cluster.topology.webhook !== undefined || (await hasMonitors(cluster.state)) ? cluster : undefined;
 }

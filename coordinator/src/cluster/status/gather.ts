@@ -14,6 +14,7 @@ import { readAdoptedPki } from '../../store/ca/adopted.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { type CertificateRow, rowOf } from '../../store/ca/certificate-row.js';
 import { clientRows } from '../../store/ca/issued.js';
+import { monitorRows } from '../../store/ca/monitor.js';
 import { revokedSerialIn } from '../../store/ca/ledger.js';
 import { isOwnCa } from '../../store/ca/own-ca.js';
 import { readRotation } from '../../store/ca/rotation-record.js';
@@ -351,5 +352,6 @@ export async function ownCertificates({ state }: Pick<Cluster, 'state'>): Promis
       text === undefined ? [] : [{ ...rowOf('coordinator', name, text), ...(isOwn ? { isOwn } : {}) }],
     ),
     ...clients,
+    ...(await monitorRows(state, new Date())),
   ];
 }
