@@ -41,7 +41,7 @@ else {
     ['an outage fires its alert', outages],
     ['warnings', warnings],
   ])('%s', (_group, scenarios) => {
-    test.each(scenarios)('$name', (scenario) => evaluate(scenario));
+    for (const scenario of scenarios) test(scenario.name, () => evaluate(scenario));
   });
 
   test('a healthy cluster in the same Prometheus neither hides nor repeats an alert', async () => {

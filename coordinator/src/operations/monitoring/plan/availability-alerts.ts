@@ -7,11 +7,13 @@ import { type Alert, lines, type Selectors } from './alert.js';
 export function availabilityAlerts({ agent, agentUp, inCluster }: Selectors): Alert[] {
   // An agent in a minority partition reports no quorum, so one agent that sees a quorum outweighs the others.
   const quorum = `max by (etcd_cluster) (${agent('cluster_health', 'state!="no_quorum"')})`;
+  const aboutPeers = (metric: string) =>
+    `label_replace(max by (etcd_cluster, peer) (${agent(metric)}), "node", "$1", "peer", "(.+)")`;
   // The peers' reports cover a host whose agent is down.
   const memberDown = lines(
     'max by (etcd_cluster, node) (',
     `  ${agent('member_healthy')}`,
-    `  or label_replace(${agent('peer_member_healthy')}, "node", "$1", "peer", "(.+)")`,
+    `  or ${aboutPeers('peer_member_healthy')}`,
     ') == 0',
   );
   const downAndUnattended = lines(
@@ -116,7 +118,7 @@ export function availabilityAlerts({ agent, agentUp, inCluster }: Selectors): Al
       for: '1h',
       summary: '{{ $labels.node }} is missing from the Prometheus targets',
       expr: lines(
-        `max by (etcd_cluster, node) (label_replace(${agent('peer_agent_up')}, "node", "$1", "peer", "(.+)"))`,
+        `max by (etcd_cluster, node) (${aboutPeers('peer_agent_up')})`,
         `unless on (etcd_cluster, node) ${agentUp}`,
       ),
     },
