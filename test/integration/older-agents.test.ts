@@ -1,5 +1,5 @@
 /** Real agents of earlier releases, with the current coordinator and alongside current agents. */
-import { readFileSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { pasteNext } from '../support/advice.js';
@@ -60,6 +60,12 @@ withAgentsOf('9bfa68d', () => {
       text.replace('etcd: {', 'etcd: { options: { cipher-suites: TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256 },');
     expectEnd(await apply(withSuites, '--no-restart'), 6, 'requires a newer etcd-agent on etcd0, etcd1');
     expect([cluster.record(), storedTopology()]).toEqual(before);
+  });
+
+  test('monitoring export is refused before it creates its directory', async () => {
+    const dir = join(cluster.stateDir, '..', 'monitoring');
+    expectEnd(await cluster.coordinator(['monitoring', 'export', dir]), 6, 'etcd0, etcd1');
+    expect(existsSync(dir)).toBe(false);
   });
 
   test('ports change on an older and on a current agent', async () => {
