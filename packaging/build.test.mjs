@@ -70,6 +70,18 @@ describe('built twice', { timeout: 180_000 }, () => {
     }
   });
 
+  test('the coordinator’s packages contain the page and the license of Preact', ({ skip }) => {
+    skip(unable !== undefined, String(unable));
+    const [rpm, deb] = names.slice(2).map((name) => join(work, 'here', name));
+    const unpacked = join(work, 'unpacked');
+    execFileSync('dpkg-deb', ['-x', deb, unpacked]);
+    for (const listing of [execFileSync('dpkg-deb', ['-c', deb]), execFileSync('rpm', ['-qlp', rpm])])
+      for (const name of ['index.html', 'page.js', 'page.css', 'icon.svg'])
+        expect(String(listing)).toContain(`/bundle/${name}\n`);
+    const copyright = readFileSync(join(unpacked, 'usr/share/doc/etcd-coordinator/copyright'), 'utf8');
+    expect(copyright).toContain('License: MIT (preact)');
+  });
+
   test('what the linters find is waived with its reason', async ({ skip }) => {
     skip(unable !== undefined, String(unable));
     const findings = await Promise.all(names.map((name) => lint(join(work, 'here', name))));

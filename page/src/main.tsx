@@ -1,4 +1,5 @@
 /** Entry point of the page that `coordinator ui` serves. */
 import { render } from 'preact';
+import { App } from './components/app.js';
 
-render(<h1>etcd cluster</h1>, document.getElementById('page')!);
+render(<App />, document.getElementById('page')!);

@@ -1,0 +1,91 @@
+/** The findings of `status` and the steps that it suggests. */
+import type { LiveCluster } from '@etcd-agent/coordinator';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { adviceParts } from '../model/advice.js';
+import { counted } from '../model/text.js';
+import { Badge } from './icon.js';
+import { Panel } from './panel.js';
+
+export function Advice({ cluster, isStale }: { cluster: LiveCluster; isStale: boolean }) {
+  const { verdict, problems, advice } = cluster;
+  const steps = advice.filter(({ kind }) => kind === 'next').map(({ text }) => text);
+  const findings = [...problems, ...advice.filter(({ kind }) => kind === 'note').map(({ text }) => text)];
+  const isCalm = verdict === 'ok' && steps.length === 0 && findings.length === 0;
+  const counts = findings.length > 0 && <span class="aside">{counted(findings.length, 'finding')}</span>;
+  return (
+    <Panel id="advice" title="What to do" aside={counts}>
+      {isCalm && (
+        <p class="calm">
+          {isStale ? (
+            <Badge tone="unknown" word="Unknown until the data is current" />
+          ) : (
+            <Badge tone="good" word="No action is needed" />
+          )}
+        </p>
+      )}
+      {steps.length > 0 && (
+        <ul class="rows">
+          {[...new Set(steps)].map((text) => (
+            <li key={text}>
+              <Step text={text} />
+            </li>
+          ))}
+        </ul>
+      )}
+      {findings.length > 0 && (
+        <>
+          <h3>{steps.length > 0 ? 'Findings' : 'Review these findings'}</h3>
+          <ul class="findings">
+            {[...new Set(findings)].map((text) => (
+              <li key={text}>{text}</li>
+            ))}
+          </ul>
+        </>
+      )}
+    </Panel>
+  );
+}
+
+export function Step({ text }: { text: string }) {
+  return (
+    <div class="step">
+      {adviceParts(text).map((part, index) =>
+        part.kind === 'command' ? (
+          <Command key={index} text={part.text} />
+        ) : (
+          <p key={index} class={part.kind}>
+            {part.text}
+          </p>
+        ),
+      )}
+    </div>
+  );
+}
+
+function Command({ text }: { text: string }) {
+  const [result, setResult] = useState<'Copied' | 'Selected'>();
+  const code = useRef<HTMLElement>(null);
+  useEffect(() => {
+    const timer = setTimeout(() => setResult(undefined), 2_000);
+    return () => clearTimeout(timer);
+  }, [result]);
+  const copy = async () => {
+    try {
+      await navigator.clipboard.writeText(text);
+      setResult('Copied');
+    } catch {
+      // The browser denied access to the clipboard, so leave the copying to the user.
+      getSelection()?.selectAllChildren(code.current!);
+      setResult('Selected');
+    }
+  };
+  return (
+    <div class="command">
+      <code ref={code}>{text}</code>
+      <button type="button" aria-label={`Copy ${text}`} onClick={() => void copy()}>
+        {result ?? 'Copy'}
+      </button>
+      <output class="spoken">{result}</output>
+    </div>
+  );
+}

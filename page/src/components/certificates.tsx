@@ -1,0 +1,48 @@
+/** Certificates by expiry. Those with the same name and expiry day share a row. */
+import type { LiveCertificate } from '@etcd-agent/coordinator';
+import type { State } from '../model/states.js';
+import { counted, dateText } from '../model/text.js';
+import { Panel, Row } from './panel.js';
+
+export function Certificates({ certificates }: { certificates: readonly LiveCertificate[] }) {
+  const groups = new Map<string, LiveCertificate[]>();
+  // An untrusted certificate can have years left, and must not be at the end of the list.
+  const isGood = ({ standing }: LiveCertificate) => Number(standing === 'good');
+  for (const each of certificates.toSorted((a, b) => isGood(a) - isGood(b))) {
+    const key = `${each.name} ${each.daysLeft} ${each.standing}`;
+    groups.set(key, [...(groups.get(key) ?? []), each]);
+  }
+  const [first] = certificates;
+  const aside = first && <span class="aside">earliest expiry {dateText(new Date(first.notAfter))}</span>;
+  return (
+    <Panel id="certificates" title="Certificates" aside={aside}>
+      {first === undefined && <p class="empty">No certificates were reported.</p>}
+      <ul class="rows">
+        {[...groups].map(([key, group]) => (
+          <Row
+            key={key}
+            name={group[0]!.name}
+            detail={group.map(({ node }) => node).join(', ')}
+            state={expiryState(group[0]!)}
+          />
+        ))}
+      </ul>
+    </Panel>
+  );
+}
+
+function expiryState({ standing, daysLeft }: LiveCertificate): State {
+  const left = daysLeft < 1 ? 'under a day' : counted(daysLeft, 'day');
+  switch (standing) {
+    case 'good':
+      return { tone: 'good', word: left };
+    case 'soon':
+      return { tone: 'warn', word: `Renew soon, ${left}` };
+    case 'urgent':
+      return { tone: 'bad', word: `Renew now, ${left}` };
+    case 'expired':
+      return { tone: 'bad', word: 'Expired' };
+    case 'untrusted':
+      return { tone: 'bad', word: 'Not trusted' };
+  }
+}

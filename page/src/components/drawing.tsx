@@ -1,0 +1,109 @@
+/** Draws the members, the links between them and any partition. */
+import type { LiveCluster } from '@etcd-agent/coordinator';
+import { canvas, type Edge, networkOf, type PlacedNode } from '../model/network.js';
+import { nodeState, roleOf } from '../model/states.js';
+import { counted, shortName } from '../model/text.js';
+import { EdgeLine, edgeWords, linkText } from './edge-line.js';
+import { Badge, Shape } from './icon.js';
+import { Panel } from './panel.js';
+
+export function Drawing({ cluster }: { cluster: LiveCluster }) {
+  const { nodes, edges, sides } = networkOf(cluster);
+  const radius = nodes.length > 5 ? 18 : 26;
+  const kinds = (Object.keys(edgeWords) as Edge['kind'][]).filter((each) =>
+    edges.some(({ kind }) => kind === each),
+  );
+  const leader = nodes.find(({ node }) => roleOf(node) === 'leader')?.node.name;
+  const aside =
+    sides.length > 0 ? (
+      <Badge tone="bad" word={`Partitioned: ${sides.map((side) => side.length).join(' + ')}`} />
+    ) : (
+      <span class="aside">{leader === undefined ? 'no leader' : `leader ${leader}`}</span>
+    );
+  return (
+    <Panel id="network" title="Network" aside={aside}>
+      <svg
+        class="drawing"
+        viewBox={`${-canvas.width / 2} ${-canvas.height / 2} ${canvas.width} ${canvas.height}`}
+        role="img"
+        aria-label={`${counted(nodes.length, 'node')}, ${leader === undefined ? 'no leader' : `leader ${leader}`}`}
+      >
+        {sides.map((side) => (
+          <Side key={side[0]!.node.name} side={side} radius={radius} />
+        ))}
+        {edges
+          .toSorted((a, b) => Number(a.kind !== 'up') - Number(b.kind !== 'up'))
+          .map((edge) => (
+            <g key={`${edge.from.node.name} ${edge.to.node.name}`}>
+              <title>{edge.links.map(linkText).join('\n')}</title>
+              <EdgeLine
+                {...edge}
+                margin={radius + 8}
+                isMarked={!edge.crossesPartition || nodes.length <= 4}
+              />
+            </g>
+          ))}
+        {nodes.map((placed, index) => (
+          <Node key={index} placed={placed} radius={radius} />
+        ))}
+      </svg>
+      <ul class="legend" aria-hidden="true">
+        {kinds.map((kind) => (
+          <li key={kind}>
+            <svg viewBox="0 -9 40 18" aria-hidden="true">
+              <EdgeLine kind={kind} from={{ x: 0, y: 0 }} to={{ x: 40, y: 0 }} margin={1} isMarked />
+            </svg>
+            {edgeWords[kind]}
+          </li>
+        ))}
+      </ul>
+      <ul class="spoken">
+        {cluster.partition.map((names) => (
+          <li key={names.join()}>One side of the partition: {names.join(', ')}</li>
+        ))}
+        {cluster.links
+          .filter(({ state }) => state !== 'up')
+          .map((link) => (
+            <li key={`${link.from} ${link.to}`}>{linkText(link)}</li>
+          ))}
+      </ul>
+    </Panel>
+  );
+}
+
+/** Shades one side of a partition. A wide, rounded stroke pads the polygon. */
+function Side({ side, radius }: { side: readonly PlacedNode[]; radius: number }) {
+  const corners = side.map(({ x, y }) => `${x} ${y}`);
+  return <path class="side" d={`M${corners.join('L')}z`} stroke-width={2 * radius + 20} />;
+}
+
+function Node({ placed: { node, x, y }, radius }: { placed: PlacedNode; radius: number }) {
+  const { tone, word } = nodeState(node);
+  const role = roleOf(node);
+  const caption = [role, tone === 'good' ? undefined : word.toLowerCase()].filter(Boolean).join(', ');
+  // Labels are on the outer side of the ring, away from the links.
+  const nameY = y < -1 ? -radius - (caption === '' ? 14 : 28) : radius + 23;
+  const nameX = radius > 20 ? 0 : x / 12;
+  return (
+    <g class={`node ${tone} ${role ?? ''}`} transform={`translate(${x} ${y})`} data-node={node.name}>
+      <title>{[node.name, role, word].filter(Boolean).join(', ')}</title>
+      {role === 'leader' && <circle class="halo" r={radius + 4.5} />}
+      <circle class="body" r={radius} />
+      <g transform={`scale(${radius / 17})`}>
+        <Shape tone={tone} />
+      </g>
+      {role === 'leader' && (
+        <g class="crown" transform={`translate(${radius * 0.85} ${-radius * 0.85})`}>
+          <circle r="9" />
+          <path d="M-4.5 3.5-5.5-3-2.3-.6 0-4.5 2.3-.6 5.5-3 4.5 3.5z" />
+        </g>
+      )}
+      <text class="name" x={nameX} y={nameY}>
+        {shortName(node.name, radius > 20 ? 13 : 10)}
+      </text>
+      <text class="caption" x={nameX} y={nameY + 14}>
+        {caption}
+      </text>
+    </g>
+  );
+}

@@ -1,0 +1,97 @@
+/** Each node's health, database size and agent. */
+import type { LiveCluster, LiveNode } from '@etcd-agent/coordinator';
+import { activityState, nodeState, roleOf } from '../model/states.js';
+import { sizeText } from '../model/text.js';
+import { Badge } from './icon.js';
+import { Panel } from './panel.js';
+
+/** With more nodes than this, routine details are omitted so that all nodes fit on one screen. */
+const detailedNodesMax = 4;
+const nearQuotaPercent = 80;
+
+export function Members({ cluster: { nodes, alarms } }: { cluster: LiveCluster }) {
+  const types = [...new Set(alarms.map(({ type }) => type))];
+  const aside =
+    types.length > 0 ? (
+      <Badge tone="bad" word={`Alarm: ${types.join(', ')}`} />
+    ) : (
+      <span class="aside key" aria-hidden="true">
+        <span class="used">in use</span>
+        <span class="allocated">reclaimable</span>
+      </span>
+    );
+  return (
+    <Panel id="members" title="Members" aside={aside}>
+      <ul class={nodes.length > detailedNodesMax ? 'rows compact' : 'rows'}>
+        {nodes.map((node) => (
+          <Member key={`${node.name} ${node.address ?? node.member?.id}`} node={node} />
+        ))}
+      </ul>
+    </Panel>
+  );
+}
+
+function Member({ node }: { node: LiveNode }) {
+  const { name, address, member, database, activity, pendingRestart } = node;
+  const role = roleOf(node);
+  const facts = [address, member?.version && `etcd ${member.version}`, member?.id]
+    .filter(Boolean)
+    .join(' · ');
+  return (
+    <li class="member" data-node={name}>
+      <div class="line">
+        <h3 title={`${name} · ${facts}`}>{name}</h3>
+        {role && <span class={`role ${role}`}>{role}</span>}
+        <Badge {...nodeState(node)} />
+      </div>
+      <p class="facts routine">{facts}</p>
+      <dl>
+        {database && (
+          <div>
+            <dt>Database</dt>
+            <Database {...database} />
+          </div>
+        )}
+        <div class={activity.kind === 'idle' ? 'routine' : ''}>
+          <dt>Agent</dt>
+          <dd class="activity" title={activity.text}>
+            <strong class={activity.kind === 'idle' ? '' : activityState(activity).tone}>
+              {activityState(activity).word}
+            </strong>{' '}
+            · {activity.text}
+          </dd>
+        </div>
+        {pendingRestart !== null && (
+          <div>
+            <dt>Restart</dt>
+            <dd class="activity" title={pendingRestart}>
+              <strong class="warn">Pending</strong> · {pendingRestart}
+            </dd>
+          </div>
+        )}
+      </dl>
+    </li>
+  );
+}
+
+/** The solid part of the bar is in use; defragmentation would free the pale part. */
+function Database({ sizeBytes, inUseBytes, quotaBytes }: NonNullable<LiveNode['database']>) {
+  if (quotaBytes === null || quotaBytes <= 0) return <dd>{sizeText(sizeBytes)}, quota unknown</dd>;
+  const percent = Math.floor((100 * sizeBytes) / quotaBytes);
+  const width = (bytes: number) => `${Math.min(100, Math.max(1, (100 * bytes) / quotaBytes))}%`;
+  const inUse = inUseBytes === null ? undefined : `${sizeText(inUseBytes)} in use`;
+  const tone = percent >= 100 ? 'bad' : percent >= nearQuotaPercent ? 'warn' : undefined;
+  return (
+    <dd class={`database ${tone ?? ''}`} title={inUse}>
+      <svg class="meter" aria-hidden="true">
+        <rect class="allocated" width={width(sizeBytes)} height="100%" />
+        <rect class="used" width={width(inUseBytes ?? sizeBytes)} height="100%" />
+      </svg>
+      <span class="size">
+        {sizeText(sizeBytes)} of {sizeText(quotaBytes)}
+      </span>
+      <span class="percent">{tone ? <Badge tone={tone} word={`${percent}%`} /> : `${percent}%`}</span>
+      <span class="spoken">{inUse}</span>
+    </dd>
+  );
+}

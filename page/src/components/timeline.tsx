@@ -1,0 +1,67 @@
+/** The agents' events and the operators' commands, newest first. */
+import type { LiveCluster, TimelineEntry } from '@etcd-agent/coordinator';
+import { useMemo, useState } from 'preact/hooks';
+import type { State } from '../model/states.js';
+import { clockText, dateText, zoneText } from '../model/text.js';
+import { Icon } from './icon.js';
+import { Choice, Panel } from './panel.js';
+
+const sources = { all: 'All', agent: 'Agents', operator: 'Operators' } as const;
+
+const kinds: Readonly<Record<TimelineEntry['kind'], State>> = {
+  started: { tone: 'busy', word: 'started' },
+  decided: { tone: 'busy', word: 'decided' },
+  done: { tone: 'good', word: 'done' },
+  failed: { tone: 'bad', word: 'failed' },
+  waiting: { tone: 'warn', word: 'waiting' },
+  operator: { tone: 'paused', word: 'requested' },
+  refused: { tone: 'warn', word: 'refused' },
+};
+
+export function Timeline({ cluster: { timeline, observedAt } }: { cluster: LiveCluster }) {
+  const [source, setSource] = useState<keyof typeof sources>('all');
+  // The page renders every second, and this is by far its longest list.
+  const days = useMemo(() => {
+    const byDay = new Map<string, TimelineEntry[]>();
+    for (const entry of timeline.filter((each) => source === 'all' || each.source === source)) {
+      const day = dateText(new Date(entry.at));
+      byDay.set(day, [...(byDay.get(day) ?? []), entry]);
+    }
+    const today = dateText(new Date(observedAt));
+    return [...byDay].map(([day, entries]) => (
+      <div key={day}>
+        <h3>
+          {day === today ? 'Today' : day} <span>{zoneText(new Date(entries[0]!.at))}</span>
+        </h3>
+        <ol>
+          {entries.map((entry) => (
+            <Entry key={entry.id} entry={entry} />
+          ))}
+        </ol>
+      </div>
+    ));
+  }, [timeline, observedAt, source]);
+  const filter = <Choice label="Show entries from" options={sources} value={source} onChange={setSource} />;
+  return (
+    <Panel id="timeline" title="Timeline" aside={filter}>
+      {days.length === 0 ? <p class="empty">No repairs or changes have been recorded.</p> : days}
+    </Panel>
+  );
+}
+
+function Entry({ entry: { at, nodes, kind, title, text } }: { entry: TimelineEntry }) {
+  const { tone, word } = kinds[kind];
+  return (
+    <li class="entry">
+      <time dateTime={at}>{clockText(new Date(at))}</time>
+      <Icon tone={tone} />
+      <p class="line">
+        <strong title={title}>{title}</strong> <span class={`kind ${tone}`}>{word}</span>{' '}
+        <span class="facts" title={nodes.join(', ')}>
+          {nodes.join(', ')}
+        </span>
+      </p>
+      <p class="text">{text}</p>
+    </li>
+  );
+}

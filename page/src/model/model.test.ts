@@ -1,0 +1,92 @@
+import { type LiveCluster, type LiveLink, liveSamples } from '@etcd-agent/coordinator';
+import { describe, expect, test } from 'vitest';
+import { freshnessOf } from './freshness.js';
+import { canvas, networkOf } from './network.js';
+import { agentsState, toleranceState } from './states.js';
+import { shortName, sizeText } from './text.js';
+
+const samples = await liveSamples();
+const healthy = samples.healthy.cluster!;
+
+describe('freshness', () => {
+  const live = { ...samples.healthy, staleAfterMs: 10_000 };
+
+  test('the age is the age when sent plus the time since, whatever the date in the browser', () => {
+    expect(freshnessOf(live, 'open', 9_000)).toEqual({ ageMs: 10_000, problem: undefined });
+    expect(freshnessOf(live, 'open', 9_001).problem).toBeDefined();
+  });
+
+  test('a lost connection or a failed observation makes even new data stale', () => {
+    expect(freshnessOf(live, 'lost', 0).problem).toBeDefined();
+    expect(freshnessOf(live, 'refused', 0).problem).toBeDefined();
+    const error = { what: 'no state', next: ['coordinator init'] };
+    expect(freshnessOf({ ...live, error }, 'open', 0).problem?.next).toEqual(error.next);
+  });
+});
+
+describe('the drawing', () => {
+  test.each([
+    ['up', 'up', 'up'],
+    ['up', 'unknown', 'up'],
+    ['up', 'partial', 'partial'],
+    ['up', 'down', 'oneWay'],
+    ['partial', 'down', 'oneWay'],
+    ['unknown', 'down', 'down'],
+    ['down', 'down', 'down'],
+    ['unknown', 'unknown', 'unknown'],
+  ] as const)('a link that is %s in one direction and %s in the other is %s', (there, back, kind) => {
+    const links: LiveLink[] = [
+      { from: 'etcd1', to: 'etcd2', state: there, text: '' },
+      { from: 'etcd2', to: 'etcd1', state: back, text: '' },
+    ];
+    const { edges } = networkOf({ ...healthy, links });
+    expect(edges.map((edge) => edge.kind)).toEqual([kind]);
+    if (kind === 'oneWay') expect(edges[0]!.from.node.name).toBe('etcd2');
+  });
+
+  test('1 to 9 nodes stay apart and inside the canvas in every two-sided partition', () => {
+    for (let count = 1; count <= 9; count += 1)
+      for (let minority = 0; minority <= count / 2; minority += 1) {
+        const names = Array.from({ length: count }, (_, index) => `n${index}`);
+        const partition = minority === 0 ? [] : [names.slice(minority), names.slice(0, minority)];
+        const { nodes } = networkOf({
+          ...healthy,
+          partition,
+          nodes: names.map((name) => ({ ...healthy.nodes[0]!, name })),
+        });
+        expect(nodes).toHaveLength(count);
+        for (const a of nodes) {
+          expect(Math.abs(a.x)).toBeLessThan(canvas.width / 2 - 40);
+          expect(Math.abs(a.y)).toBeLessThan(canvas.height / 2 - 55);
+          for (const b of nodes) if (a !== b) expect(Math.hypot(a.x - b.x, a.y - b.y)).toBeGreaterThan(70);
+        }
+      }
+  });
+});
+
+describe('the summary', () => {
+  test('does not report a lost quorum if the coordinator cannot check it', () => {
+    const lost = samples.noQuorum.cluster!;
+    expect(toleranceState(lost).tone).toBe('bad');
+    for (const verdict of ['unreachable', 'identity', 'failed'] as const)
+      expect(toleranceState({ ...lost, verdict }).tone).toBe('unknown');
+  });
+
+  test('names the agent that needs an operator before one that is repairing', () => {
+    const repairing = samples.repairing.cluster!;
+    expect(agentsState(repairing)).toMatchObject({ tone: 'busy', detail: expect.stringMatching(/^etcd3/) });
+    const activity = { kind: 'waiting', needsPerson: true, text: 'the disk is full' } as const;
+    const blocked: LiveCluster = {
+      ...repairing,
+      nodes: repairing.nodes.with(0, { ...healthy.nodes[0]!, activity }),
+    };
+    expect(agentsState(blocked)).toMatchObject({ tone: 'bad', detail: 'etcd1: the disk is full' });
+  });
+});
+
+test('sizes use binary units, and long names keep both ends', () => {
+  expect([0, 20_480, 1.5 * 1024 ** 3].map(sizeText)).toEqual(['0 B', '20 KiB', '1.5 GiB']);
+  expect(
+    ['etcd-frankfurt-12', 'etcd1.example.org', '10.20.30.140'].map((name) => shortName(name, 9)),
+  ).toEqual(['etcd…t-12', 'etcd1', '10.2….140']);
+});

@@ -1,0 +1,83 @@
+/** Computes the drawing of the cluster: nodes on a ring, with one edge for each pair. */
+import type { LiveCluster, LiveLink, LiveNode } from '@etcd-agent/coordinator';
+
+export interface Point {
+  readonly x: number;
+  readonly y: number;
+}
+
+export interface PlacedNode extends Point {
+  readonly node: LiveNode;
+}
+
+export interface Edge {
+  /** For `oneWay`, `from` cannot reach `to`, but `to` reaches `from`. */
+  readonly from: PlacedNode;
+  readonly to: PlacedNode;
+  readonly kind: LiveLink['state'] | 'oneWay';
+  readonly crossesPartition: boolean;
+  readonly links: readonly LiveLink[];
+}
+
+export interface Network {
+  readonly nodes: readonly PlacedNode[];
+  readonly edges: readonly Edge[];
+  /** The nodes on each side of a partition, in ring order. */
+  readonly sides: readonly (readonly PlacedNode[])[];
+}
+
+/** The origin is the center of the drawing. */
+export const canvas = { width: 420, height: 400 } as const;
+
+/** Extra space between the sides of a partition, in units of the distance between neighbors. */
+const partitionGap = 0.4;
+
+export function networkOf({ nodes, links, partition }: LiveCluster): Network {
+  const sideOf = ({ name }: LiveNode) => partition.findIndex((names) => names.includes(name));
+  const ordered = nodes.filter(({ isRemoved }) => !isRemoved).toSorted((a, b) => sideOf(a) - sideOf(b));
+  const sides = [...new Set(ordered.map(sideOf))];
+  const gap = sides.length > 1 && ordered.length > 4 ? partitionGap : 0;
+  const slots = ordered.map((node, index) => index + gap * sides.indexOf(sideOf(node)));
+  const points = ring(slots.map((slot) => slot / (ordered.length + gap * sides.length)));
+  const placed = ordered.map((node, index) => ({ node, ...points[index]! }));
+  const edges = placed.flatMap((a, index) =>
+    placed.slice(index + 1).flatMap((b): Edge[] => {
+      const [sideA, sideB] = [sideOf(a.node), sideOf(b.node)];
+      const edge = edgeBetween(a, b, links);
+      const crossesPartition = sideA !== sideB && sideA !== -1 && sideB !== -1;
+      return edge.links.length === 0 ? [] : [{ ...edge, crossesPartition }];
+    }),
+  );
+  return {
+    nodes: placed,
+    edges,
+    sides: partition
+      .map((_, side) => placed.filter(({ node }) => sideOf(node) === side))
+      .filter((side) => side.length > 0),
+  };
+}
+
+/** Places points clockwise on an ellipse, by fractions of a turn, and centers them vertically. */
+function ring(turns: readonly number[]): Point[] {
+  if (turns.length === 1) return [{ x: 0, y: 0 }];
+  const [radiusX, radiusY] = turns.length <= 4 ? [138, 138] : [152, 144];
+  const start = { 2: -0.25, 4: -0.125 }[turns.length] ?? 0;
+  const points = turns
+    .map((turn) => 2 * Math.PI * (turn + start))
+    .map((angle) => ({ x: radiusX * Math.sin(angle), y: -radiusY * Math.cos(angle) }));
+  const heights = points.map(({ y }) => y);
+  const middle = (Math.min(...heights) + Math.max(...heights)) / 2;
+  return points.map(({ x, y }) => ({ x, y: y - middle }));
+}
+
+function edgeBetween(a: PlacedNode, b: PlacedNode, all: readonly LiveLink[]): Omit<Edge, 'crossesPartition'> {
+  const find = (from: PlacedNode, to: PlacedNode) =>
+    all.filter((link) => link.from === from.node.name && link.to === to.node.name);
+  const links = [...find(a, b), ...find(b, a)];
+  const has = (state: LiveLink['state']) => links.some((link) => link.state === state);
+  const broken = links.find(({ state }) => state === 'down');
+  const [from, to] = broken?.from === b.node.name ? [b, a] : [a, b];
+  // A direction that no agent has reported is not evidence of a one-way break.
+  if (broken !== undefined) return { from, to, links, kind: has('up') || has('partial') ? 'oneWay' : 'down' };
+  return { from, to, links, kind: (['partial', 'up'] as const).find(has) ?? 'unknown' };
+}

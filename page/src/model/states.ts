@@ -1,0 +1,81 @@
+/** Maps the states in the document to a word and a tone. Health itself is decided by the coordinator, not here. */
+import type { LiveActivity, LiveCluster, LiveNode, Verdict } from '@etcd-agent/coordinator';
+import { counted } from './text.js';
+
+/** Each tone has its own shape as well as its own color. */
+export type Tone = 'good' | 'busy' | 'warn' | 'bad' | 'paused' | 'unknown';
+
+export interface State {
+  readonly tone: Tone;
+  readonly word: string;
+}
+
+export const verdictStates: Readonly<Record<Verdict, State>> = {
+  ok: { tone: 'good', word: 'Healthy' },
+  degraded: { tone: 'warn', word: 'Degraded' },
+  noQuorum: { tone: 'bad', word: 'No quorum' },
+  unreachable: { tone: 'bad', word: 'Unreachable' },
+  identity: { tone: 'bad', word: 'TLS failure' },
+  failed: { tone: 'unknown', word: 'Not bootstrapped' },
+};
+
+/** In order of importance. */
+const activityStates: Readonly<Record<LiveActivity['kind'] | 'blocked', State>> = {
+  blocked: { tone: 'bad', word: 'Operator needed' },
+  repairing: { tone: 'busy', word: 'Repairing' },
+  acting: { tone: 'busy', word: 'Working' },
+  waiting: { tone: 'warn', word: 'Waiting' },
+  unknown: { tone: 'unknown', word: 'Not reporting' },
+  paused: { tone: 'paused', word: 'Paused' },
+  watchOnly: { tone: 'paused', word: 'Watching only' },
+  idle: { tone: 'good', word: 'Idle' },
+};
+
+export function activityState(activity: LiveActivity): State {
+  return activityStates[activity.kind === 'waiting' && activity.needsPerson ? 'blocked' : activity.kind];
+}
+
+export function nodeState({ isRemoved, member, agent, activity }: LiveNode): State {
+  if (isRemoved) return { tone: 'paused', word: 'Removed' };
+  if (activity.kind === 'repairing') return { tone: 'busy', word: 'Repairing' };
+  if (member?.health === 'notTaken') return { tone: 'unknown', word: 'Not adopted' };
+  if (member === null) return { tone: 'unknown', word: agent.connected ? 'Not a member' : 'Unreachable' };
+  if (member.health === 'unstarted') return { tone: 'warn', word: 'Not started' };
+  if (member.health === 'healthy')
+    return agent.connected ? { tone: 'good', word: 'Healthy' } : { tone: 'warn', word: 'No agent' };
+  if (member.version !== '') return { tone: 'bad', word: 'Unhealthy' };
+  return { tone: 'bad', word: agent.connected ? 'Down' : 'Unreachable' };
+}
+
+export function roleOf({ member }: LiveNode): 'leader' | 'learner' | undefined {
+  if (member?.isLeader) return 'leader';
+  return member?.role === 'learner' ? 'learner' : undefined;
+}
+
+export function toleranceState({ verdict, quorum }: LiveCluster): State {
+  if (verdict === 'noQuorum') return { tone: 'bad', word: 'Quorum lost' };
+  if (quorum.healthy < quorum.needed) return { tone: 'unknown', word: 'Unknown' };
+  return { tone: quorum.tolerates > 0 ? 'good' : 'warn', word: counted(quorum.tolerates, 'more failure') };
+}
+
+/** Summarizes the agents by their most important activity. */
+export function agentsState({ nodes, runningCommand }: LiveCluster): State & { readonly detail: string } {
+  const groups = Object.values(activityStates)
+    .map((state) => ({
+      state,
+      nodes: nodes.filter(
+        (node) => node.address !== null && !node.isRemoved && activityState(node.activity) === state,
+      ),
+    }))
+    .filter((group) => group.nodes.length > 0);
+  const counts = groups.map((group) => `${group.nodes.length} ${group.state.word.toLowerCase()}`).join(', ');
+  const [first] = groups;
+  if (runningCommand !== null && first?.state !== activityStates.blocked)
+    return { tone: 'busy', word: `Running ${runningCommand}`, detail: counts };
+  if (first === undefined) return { ...activityStates.unknown, detail: 'No agents' };
+  if (first.state === activityStates.idle) return { ...first.state, detail: `${counts}, nothing to repair` };
+  const names = first.nodes.map(({ name }) => name).join(', ');
+  const detail = `${names}: ${first.nodes[0]!.activity.text}`;
+  const isSame = first.nodes.every(({ activity }) => activity.text === first.nodes[0]!.activity.text);
+  return { ...first.state, detail: isSame ? detail : counts };
+}

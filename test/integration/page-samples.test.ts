@@ -1,0 +1,132 @@
+/** The layout, accessibility and staleness of the page, with sample documents from the real server. */
+import { type LiveDocument, uiServer } from '@etcd-agent/coordinator';
+import axe from 'axe-core';
+import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { thorough } from '../support/thorough.js';
+import { desktop, launchBrowser, openPage } from '../worlds/browser/browser.js';
+import { browserUnavailable } from '../worlds/browser/chromium.js';
+import { markup, samples } from '../worlds/browser/samples.js';
+
+const unavailable = browserUnavailable();
+if (unavailable !== undefined) test.skip(`the page with samples (not run here: ${unavailable})`);
+
+type Name = keyof typeof samples;
+const names = Object.keys(samples) as Name[];
+const phone = { width: 320, height: 700 };
+let browser: Browser;
+
+/** `show` sends a sample and waits until the page has drawn it. */
+async function open(options: BrowserContextOptions = {}) {
+  const { startUiServer, readPageAssets } = await uiServer();
+  const listeners = new Set<(document: LiveDocument) => void>();
+  const subscribe = (listener: (document: LiveDocument) => void) => {
+    listeners.add(listener);
+    listener({ ...samples.starting, staleAfterMs: 3_600_000 });
+    return () => void listeners.delete(listener);
+  };
+  const server = await startUiServer({ port: 0, assets: await readPageAssets(), source: { subscribe } });
+  const { page, offences } = await openPage(browser, server.newLink(), options);
+  onTestFinished(async () => {
+    await page.context().close();
+    await server.close();
+    expect(offences).toEqual([]);
+  });
+  await expect.poll(() => listeners.size, { timeout: 60_000 }).toBe(1);
+  const show = async (name: Name, staleAfterMs = 3_600_000) => {
+    const { cluster, ...rest }: LiveDocument = samples[name];
+    for (const send of listeners)
+      send({ ...rest, staleAfterMs, cluster: cluster && { ...cluster, id: name } });
+    await page.waitForSelector(cluster ? `.cluster-id:text-is("etcd cluster ${name}")` : '.placeholder', {
+      state: 'attached',
+    });
+  };
+  return { page, show };
+}
+
+/** Lists the elements whose content is wider or higher than they are. */
+function overflowing(page: Page, selector: string, side: 'Width' | 'Height'): Promise<string[]> {
+  return page.evaluate(`[...document.querySelectorAll(${JSON.stringify(selector)})]
+    .filter((each) => each.scroll${side} > each.client${side} + 1)
+    .map((each) => each.closest('[id]')?.id ?? each.tagName)`);
+}
+
+describe.runIf(unavailable === undefined)('the page with samples', () => {
+  beforeAll(async () => {
+    browser = await launchBrowser();
+    return () => browser.close();
+  });
+
+  test('every state fits one desktop screen, and the width of a phone', async () => {
+    const { page, show } = await open();
+    for (const viewport of [desktop, phone]) {
+      await page.setViewportSize(viewport);
+      for (const name of names) {
+        await show(name);
+        expect(await overflowing(page, 'html, .answer, .panel, .panel-body', 'Width'), name).toEqual([]);
+        const whole = name === 'longText' ? 'html' : 'html, :is(#members, #network, #backups) .panel-body';
+        if (viewport === desktop) expect(await overflowing(page, whole, 'Height'), name).toEqual([]);
+      }
+    }
+  });
+
+  test('the drawing has every member, the leader, learners, one-way breaks and partitions', async () => {
+    const { page, show } = await open();
+    const counts = (...selectors: string[]) =>
+      Promise.all(selectors.map((each) => page.locator(`.drawing ${each}`).count()));
+    await show('oneWay');
+    expect(await counts('.node', '.leader', '.learner', '.oneWay', '.side')).toEqual([5, 1, 1, 2, 0]);
+    await show('nineSplit');
+    expect(await counts('.node', '.edge', '.down', '.side')).toEqual([9, 36, 20, 2]);
+    await show('longText');
+    expect(await page.textContent('#timeline')).toContain(markup);
+    expect(await page.locator('main img, main script, #injected').count()).toBe(0);
+  });
+
+  test.each(['light', 'dark'] as const)(
+    'axe finds no contrast or other accessibility fault: %s',
+    async (colorScheme) => {
+      const { page, show } = await open({ colorScheme });
+      await page.evaluate(axe.source);
+      for (const name of thorough ? names : (['neglected', 'repairing', 'stale'] as const)) {
+        await show(name);
+        const { violations } = await page.evaluate<axe.AxeResults>(
+          `axe.run({ preload: false, resultTypes: ['violations'] })`,
+        );
+        expect(
+          violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`)),
+          name,
+        ).toEqual([]);
+      }
+    },
+  );
+
+  test('the keyboard selects the theme and filters the timeline, and motion can be reduced', async () => {
+    const { page, show } = await open({ colorScheme: 'light', reducedMotion: 'no-preference' });
+    await show('repairing');
+    const background = () => page.evaluate<string>('getComputedStyle(document.body).backgroundColor');
+    const light = await background();
+    for (const key of ['Tab', 'Tab', 'Tab', 'Space']) await page.keyboard.press(key);
+    await page.getByRole('button', { name: 'Dark', pressed: true }).waitFor();
+    expect(await background()).not.toBe(light);
+
+    await page.getByRole('button', { name: 'Operators' }).press('Enter');
+    await page.getByRole('button', { name: 'Operators', pressed: true }).waitFor();
+    expect(await page.locator('.entry strong').allInnerTexts()).toEqual(['restart', 'bootstrap']);
+
+    const animations = () => page.evaluate<number>('document.getAnimations().length');
+    expect(await animations()).toBeGreaterThan(0);
+    await page.emulateMedia({ reducedMotion: 'reduce' });
+    expect(await animations()).toBe(0);
+  });
+
+  test('a server that stays connected but stops sending makes the data stale, until it sends again', async () => {
+    const { page, show } = await open();
+    await show('healthy', 1_500);
+    await page.locator('#health.unknown', { hasText: 'Last known: Healthy' }).waitFor();
+    await show('two');
+    expect(await page.locator('#health.good, [role=alert]').allInnerTexts()).toEqual([
+      expect.stringContaining('Healthy'),
+    ]);
+  });
+});

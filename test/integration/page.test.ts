@@ -1,0 +1,126 @@
+/** The page of `coordinator ui` in real Chromium follows a real cluster through faults, without being reloaded. */
+import type { Page } from 'playwright-core';
+import { afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { describeOutcome, type Running, type TestNode, waitFor } from '../support/index.js';
+import { launchBrowser, openPage } from '../worlds/browser/browser.js';
+import { browserUnavailable } from '../worlds/browser/chromium.js';
+import { markup } from '../worlds/browser/samples.js';
+import { powerOff, wipe } from '../worlds/loopback/faults.js';
+import type { HealingWorld } from '../worlds/loopback/healing-world.js';
+import { Partitions } from '../worlds/loopback/partitions.js';
+
+const unavailable = browserUnavailable();
+if (unavailable !== undefined) test.skip(`the page with a real cluster (not run here: ${unavailable})`);
+
+let partitions: Partitions;
+let world: HealingWorld;
+let ui: Running;
+let page: Page;
+let offences: readonly string[];
+
+/** Waits for an element, and reports the page's text if it does not appear. */
+async function shows(selector: string, hasText: string | RegExp = ''): Promise<void> {
+  try {
+    await page.locator(selector, { hasText }).first().waitFor({ state: 'attached' });
+  } catch (cause) {
+    throw new Error(`no ${selector} with "${hasText}" in:\n${await page.textContent('body')}`, { cause });
+  }
+}
+
+const member = ({ name }: TestNode) => `.member[data-node="${name}"]`;
+const drawn = ({ name }: TestNode) => `.drawing .node[data-node="${name}"]`;
+
+async function showsHealthy(): Promise<void> {
+  await shows('#health.good', 'Healthy');
+  await shows('#tolerance.good', '1 more failure');
+  await shows('.drawing:not(:has(.side, .edge:not(.up), .node:not(.good))):has(.node.leader)');
+}
+
+describe.runIf(unavailable === undefined)('the page with a real cluster', () => {
+  beforeAll(async () => {
+    partitions = await Partitions.start();
+    world = partitions.world;
+    ui = world.cluster.startCoordinator(['ui'], { timeoutMs: 900_000 });
+    const browser = await launchBrowser();
+    const link = await waitFor('the link', () => /^(http\S+)\n/.exec(ui.stdout())?.[1], 60_000);
+    ({ page, offences } = await openPage(browser, link));
+    return async () => {
+      ui.kill('SIGKILL');
+      await browser.close();
+      await partitions.close();
+    };
+  });
+
+  afterEach(() => expect(offences, 'foreign requests, CSP violations and exceptions').toEqual([]));
+
+  test('shows a healthy cluster with its leader, databases, certificates and history', async () => {
+    await showsHealthy();
+    await shows(`${drawn(await world.leader())}.leader`);
+    expect(await page.locator('.drawing .edge').count()).toBe(3);
+    for (const node of world.nodes) await shows(`${member(node)} .database`, /iB of .*GiB/);
+    await shows('#certificates li', /\d+ days/);
+    await shows('#timeline .entry', 'bootstrap');
+  });
+
+  test('shows markup from the cluster as text', async () => {
+    // The pause also keeps the wipe in the next test visible for as long as that test needs.
+    const paused = await world.cluster.coordinator(['heal', 'pause', '--for', '1h', '--reason', markup]);
+    expect(paused.code, describeOutcome(paused)).toBe(0);
+    await shows('#advice', markup);
+    await shows('#agents.paused');
+    expect(await page.locator('main img, main script, #injected').count()).toBe(0);
+  });
+
+  test('follows a wipe and its repair, which a copied command allows', async () => {
+    const [node] = (await world.followers()) as [TestNode];
+    const oldId = await world.memberId(node);
+    await wipe(node, 'killed');
+    await shows('#health.warn', 'Degraded');
+    await shows('#tolerance.warn', '0 more failures');
+    await shows(`${drawn(node)}.bad`);
+
+    await page.getByRole('button', { name: /^Copy .* heal resume$/ }).press('Enter');
+    await shows('.command', 'Copied');
+    const copied = await page.evaluate<string>('navigator.clipboard.readText()');
+    expect(copied).toMatch(/^coordinator (--state \S+ )?heal resume$/);
+    const resumed = await world.cluster.coordinator(copied.split(' ').slice(1));
+    expect(resumed.code, describeOutcome(resumed)).toBe(0);
+
+    await shows('#timeline .entry', new RegExp(`rejoinDataGone.*${node.name}`));
+    await world.whole(90_000);
+    const newId = await world.memberId(node);
+    expect(newId).not.toBe(oldId);
+    await shows(member(node), newId);
+    await showsHealthy();
+  });
+
+  test('draws a partition and its end', async () => {
+    const [node] = (await world.followers()) as [TestNode];
+    partitions.isolate(node);
+    await shows('#network', 'Partitioned: 2 + 1');
+    await shows('#network li', new RegExp(`partition: ${node.name}$`));
+    await shows('#health.warn', 'Degraded');
+    await expect.poll(() => page.locator('.drawing .edge.down').count(), { timeout: 60_000 }).toBe(2);
+    partitions.mend();
+    await showsHealthy();
+  });
+
+  test('shows a lost quorum and how to recover', async () => {
+    const lost = world.nodes.slice(1);
+    await Promise.all(lost.map(powerOff));
+    await shows('#health.bad', 'No quorum');
+    await shows('#tolerance.bad');
+    for (const node of lost) await shows(`${drawn(node)}.bad`, 'unreachable');
+    await shows('#advice code', /recover --dry-run$/);
+    await expect.poll(() => page.title(), { timeout: 60_000 }).toMatch(/^No quorum/);
+  });
+
+  test('marks its data as stale when the server stops', async () => {
+    expect(await page.getByRole('alert').count()).toBe(0);
+    ui.kill('SIGINT');
+    await ui.ended;
+    await shows('[role=alert]', 'stale');
+    await shows('#freshness', 'Stale');
+    await shows('#health.unknown', 'Last known: No quorum');
+  });
+});

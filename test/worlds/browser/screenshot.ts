@@ -1,0 +1,49 @@
+/** Regenerates the README's screenshot from a real playground that has just repaired a wiped member. */
+import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describeOutcome, programs, root, runProgram, startProgram } from '../../support/programs.js';
+import { waitFor } from '../../support/wait.js';
+import { launchBrowser, openPage } from './browser.js';
+import './install.js';
+
+const target = join(root, 'docs', 'images', 'ui.png');
+const home = mkdtempSync(join(tmpdir(), 'screenshot-'));
+const dir = ['--dir', join(home, 'playground')];
+const state = ['--state', join(home, 'playground', 'coordinator')];
+const topology = join(home, 'playground', 'cluster.yaml');
+const env = { ETCD_BIN: process.env.ETCD_BIN ?? join(root, '.cache', 'etcd', 'bin', 'etcd') };
+
+try {
+  await coordinator('playground', 'up', '--detach', ...dir);
+  appendFileSync(topology, 'snapshots: { every: 1m }\n');
+  await coordinator(...state, 'apply', '-f', topology, '--yes');
+  await coordinator('playground', 'break', 'follower', '--wipe', ...dir);
+  await capture();
+  process.stdout.write(`${target}\n`);
+} finally {
+  await coordinator('playground', 'down', ...dir);
+  rmSync(home, { recursive: true });
+}
+
+async function coordinator(...args: string[]): Promise<void> {
+  const outcome = await runProgram(programs.coordinator, args, { env });
+  if (outcome.code !== 0) throw new Error(`coordinator ${args.join(' ')} ${describeOutcome(outcome)}`);
+}
+
+async function capture(): Promise<void> {
+  const browser = await launchBrowser();
+  const ui = startProgram(programs.coordinator, [...state, 'ui']);
+  try {
+    const link = await waitFor('the link', () => /^(http\S+)\n/.exec(ui.stdout())?.[1]);
+    const { page } = await openPage(browser, link);
+    await page.waitForSelector('#backups .good');
+    await page.waitForSelector(
+      'main:has(#health.good):has(#agents.good):not(:has(.edge:not(.up), .findings))',
+    );
+    await page.screenshot({ path: target });
+  } finally {
+    ui.kill('SIGINT');
+    await browser.close();
+  }
+}
