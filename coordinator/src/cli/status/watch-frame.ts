@@ -28,7 +28,7 @@ export function watchFrame(
   const head = wrapped(headLines(document));
   const age = cluster && ageText(Date.parse(document.sentAt) - Date.parse(cluster.observedAt));
   const footer: Line = {
-    text: `${age === null ? '' : `observed ${age} ago; `}press q to quit`,
+    text: `${age === null ? '' : `observed ${age} ago; `}press q to quit${cluster?.advice.length ? ' and print all advice' : ''}`,
     tone: 'faint',
   };
   let free = rows - head.length - 1;
@@ -72,8 +72,9 @@ export function adviceLines({ advice }: LiveCluster): string[] {
 }
 
 export function timelineLine({ at, nodes, source, kind, title, text }: TimelineEntry): string {
-  const who = source === 'operator' ? 'coordinator' : nodes.join(',');
-  return printable(`${at.replace(/\.\d+Z$/, 'Z')}  ${who}  ${kind}  ${title}: ${text}`);
+  const [who, what] =
+    source === 'operator' ? ['coordinator', `${title} ${nodes.join(',')}`.trim()] : [nodes.join(','), title];
+  return printable(`${at.replace(/\.\d+Z$/, 'Z')}  ${who}  ${kind}  ${what}: ${text}`);
 }
 
 export function headLines(document: LiveDocument): Line[] {

@@ -4,8 +4,8 @@ export const liveLimits = {
   intervalMs: 2_000,
   /** Subscribers get a document at least this often, even while an observation hangs. */
   heartbeatMs: 5_000,
-  /** Allows for two observations that each wait 5 s for an unresponsive member, and for one slow handshake. */
-  staleAfterMs: 20_000,
+  /** Ages count from the start of an observation, so this allows for two that each wait out a 10 s timeout. */
+  staleAfterMs: 30_000,
   /**
    * How long connections and expensive results are reused. Only a new connection reveals an expired or revoked
    * certificate, or a firewall that blocks new connections.

@@ -1,0 +1,64 @@
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { Failure } from '../../base/failure.js';
+import type { LiveDocument } from '../../cluster/live/document.js';
+import { liveLimits } from '../../cluster/live/limits.js';
+import { liveSamples } from '../../testing/live-samples.js';
+import { type Observation, Observer } from './observer.js';
+import { isStale } from './watch-frame.js';
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+function setUp() {
+  const observe = vi.fn(
+    async (): Promise<Observation> => ({
+      cluster: { ...liveSamples.healthy.cluster!, observedAt: new Date().toISOString() },
+      status: { kind: 'Status' },
+    }),
+  );
+  const probe = { observe, disconnect: vi.fn() };
+  const observer = new Observer(probe);
+  const documents: LiveDocument[] = [];
+  return { probe, documents, subscribe: () => observer.subscribe((document) => documents.push(document)) };
+}
+
+test('the cluster is observed only while there is a subscriber, and no more often for several', async () => {
+  const { probe, subscribe } = setUp();
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(probe.observe).not.toHaveBeenCalled();
+  subscribe()();
+  const subscriptions = [subscribe(), subscribe()];
+  await vi.advanceTimersByTimeAsync(2.5 * liveLimits.intervalMs);
+  for (const unsubscribe of subscriptions) unsubscribe();
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(probe.observe).toHaveBeenCalledTimes(3);
+  expect(probe.disconnect).toHaveBeenCalledOnce();
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+test('subscribers learn that the data is stale while an observation hangs', async () => {
+  const { probe, documents, subscribe } = setUp();
+  subscribe();
+  probe.observe.mockReturnValue(new Promise(() => {}));
+  await vi.advanceTimersByTimeAsync(liveLimits.staleAfterMs);
+  expect(documents.some(isStale)).toBe(false);
+  await vi.advanceTimersByTimeAsync(liveLimits.heartbeatMs);
+  expect(isStale(documents.at(-1)!)).toBe(true);
+});
+
+test('a single failure is not reported, and a lasting one keeps the last data until it ends', async () => {
+  const { probe, documents, subscribe } = setUp();
+  const failure = new Failure({ exit: 'usage', what: 'gone', next: 'one\ntwo' });
+  probe.observe.mockRejectedValueOnce(failure);
+  subscribe();
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(documents.map(({ error }) => error)).toEqual([null, null]);
+  probe.observe.mockRejectedValueOnce(failure).mockRejectedValueOnce(failure);
+  await vi.advanceTimersByTimeAsync(liveLimits.intervalMs);
+  expect(documents.at(-1)).toMatchObject({
+    cluster: { verdict: 'ok' },
+    error: { what: 'gone', next: ['one', 'two'] },
+  });
+  await vi.advanceTimersByTimeAsync(liveLimits.intervalMs);
+  expect(documents.at(-1)!.error).toBeNull();
+});

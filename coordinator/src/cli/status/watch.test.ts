@@ -1,0 +1,154 @@
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { parseAllDocuments } from 'yaml';
+import type { LiveCluster, LiveDocument } from '../../cluster/live/document.js';
+import { healStatusOf } from '../../testing/healing.js';
+import { liveSamples } from '../../testing/live-samples.js';
+import { activityOf } from './live-cluster.js';
+import { clip, wrap } from './terminal-text.js';
+import { changePrinter } from './watch-changes.js';
+import { watchFrame } from './watch-frame.js';
+import { repaint } from './watch-screen.js';
+
+const { healthy, partition, noQuorum, repairing, stale, starting } = liveSamples;
+const status = { kind: 'Status' };
+const changed = (document: LiveDocument, change: Partial<LiveCluster>) => ({
+  ...document,
+  cluster: { ...document.cluster!, ...change },
+});
+const frameText = (document: LiveDocument, columns: number, rows: number) =>
+  watchFrame(document, { columns, rows })
+    .map(({ text }) => text)
+    .join('\n');
+
+const escapes = '\x1b[2J\x1b]0;title\x07\x9b2J\r\u202e';
+const textFields = [
+  'name',
+  'headline',
+  'text',
+  'title',
+  'what',
+  'node',
+  'every',
+  'problems',
+  'next',
+  'partition',
+];
+const withEscapes = (document: LiveDocument): LiveDocument => {
+  const add = (value: unknown): unknown =>
+    Array.isArray(value) ? value.map(add) : typeof value === 'string' ? value + escapes : value;
+  return JSON.parse(JSON.stringify(document), (key, value) =>
+    textFields.includes(key) ? add(value) : value,
+  );
+};
+
+describe('in a terminal', () => {
+  test('every frame fills the window exactly', () => {
+    const sizes = fc.record({
+      columns: fc.integer({ min: 1, max: 200 }),
+      rows: fc.integer({ min: 1, max: 70 }),
+    });
+    fc.assert(
+      fc.property(fc.constantFrom<LiveDocument>(...Object.values(liveSamples)), sizes, (document, size) => {
+        const lines = watchFrame(document, size);
+        expect(lines).toHaveLength(size.rows);
+        expect(Math.max(...lines.map(({ text }) => text.length))).toBeLessThanOrEqual(size.columns);
+      }),
+      { numRuns: 40 },
+    );
+  });
+
+  test('a small window keeps the verdict and the advice, and drops the timeline first', () => {
+    const { headline, advice, timeline } = repairing.cluster!;
+    const small = frameText(repairing, 100, 6);
+    expect(small).toContain(headline);
+    expect(small).toContain(advice[0]!.text);
+    expect(small).not.toContain(timeline[0]!.text);
+    expect(frameText(repairing, 100, 24)).toContain(timeline[0]!.text);
+  });
+
+  test('stale data is marked in words and loses its color', () => {
+    const old = changed(healthy, { observedAt: '2026-03-02T09:00:00.000Z' });
+    for (const document of [old, stale]) {
+      expect(frameText(document, 80, 24)).toMatch(/^STALE/);
+      expect(watchFrame(document, { columns: 80, rows: 24 }).map(({ tone }) => tone)).not.toContain('good');
+    }
+    expect(frameText(healthy, 80, 24)).not.toContain('STALE');
+  });
+
+  test('only changed rows are rewritten', () => {
+    expect(repaint(['a', 'b'], ['a', 'b'])).toBe('');
+    expect(repaint(['a', 'b'], ['a', 'c'])).toBe('\x1b[2;1H\x1b[2Kc');
+  });
+
+  test('wide characters take two columns', () => {
+    expect(clip('机房维护', 6)).toBe('机房>');
+    expect(wrap('机房维护', 5)).toEqual(['机房', '维护']);
+  });
+});
+
+test.each(Object.entries(liveSamples))(
+  'control characters in the %s sample never reach the output',
+  (_, sample) => {
+    const document = withEscapes(sample);
+    const controls = /[^\P{Cc}\n]/u;
+    for (const text of [frameText(document, 300, 70), changePrinter('table')(document, status)]) {
+      expect(text).not.toMatch(controls);
+      expect(text).not.toContain('\u202e');
+    }
+    for (const format of ['json', 'yaml'] as const)
+      expect(changePrinter(format)(document, { ...status, escapes })).not.toMatch(controls);
+  },
+);
+
+describe('in a pipe', () => {
+  test('ages, durations and sizes are not changes', () => {
+    const print = changePrinter('table');
+    expect(print(starting, undefined)).toBe('');
+    expect(print(partition, status)).toContain(partition.cluster!.headline);
+    const later = JSON.stringify(partition)
+      .replaceAll('48s', '2m')
+      .replace(/("(ageMs|sizeBytes)":)/g, '$11');
+    expect(print(JSON.parse(later), status)).toBe('');
+    expect(print(noQuorum, status)).toContain(noQuorum.cluster!.headline);
+  });
+
+  test('each new timeline entry is printed once, oldest first', () => {
+    const print = changePrinter('table');
+    print(healthy, status);
+    const { timeline } = repairing.cluster!;
+    const lines = print(changed(healthy, { timeline }), status).trimEnd().split('\n');
+    expect(lines).toEqual([2, 1, 0].map((at) => expect.stringContaining(timeline[at]!.text)));
+    expect(print(changed(healthy, { timeline }), status)).toBe('');
+  });
+
+  test.each(['json', 'yaml'] as const)(
+    '%s has one document per change, and stale data is never a Status',
+    (format) => {
+      const print = changePrinter(format);
+      const text = [healthy, healthy, stale, stale, noQuorum]
+        .map((each) => print(each, { ...status, escapes }))
+        .join('');
+      const documents =
+        format === 'json'
+          ? text
+              .trimEnd()
+              .split('\n')
+              .map((line) => JSON.parse(line))
+          : parseAllDocuments(text).map((each) => each.toJS());
+      expect(documents).toMatchObject([
+        { kind: 'Status', exitCode: 0, escapes },
+        { kind: 'StatusUnknown', why: stale.error.what },
+        { kind: 'Status', exitCode: 4 },
+      ]);
+    },
+  );
+});
+
+test("an agent's activity says whether its wait needs an operator", () => {
+  const waitingFor = (rule: string) =>
+    activityOf(healStatusOf('n0', { waiting: [{ rule, reason: 'x' }] }), new Date());
+  expect(waitingFor('newDisk')).toMatchObject({ kind: 'waiting', needsPerson: true });
+  expect(waitingFor('startEtcd')).toMatchObject({ kind: 'waiting', needsPerson: false });
+  expect(activityOf(healStatusOf('n0'), new Date()).kind).toBe('idle');
+});

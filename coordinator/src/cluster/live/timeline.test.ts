@@ -1,0 +1,97 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { StateDir } from '../../store/state/state-dir.js';
+import { nodeAddresses } from '../../testing/situations.js';
+import type { NodeLink } from '../link/dial-node.js';
+import { liveLimits } from './limits.js';
+import { Timeline } from './timeline.js';
+
+const at = (second: number) => new Date(Date.UTC(2026, 0, 1, 0, 0, second)).toISOString();
+
+/** An agent with one event at each of `seconds`, on a clock that is `offsetMs` ahead. */
+function agent(
+  index: number,
+  seconds: readonly number[],
+  { offsetMs = 0, certificate = 'a' } = {},
+): NodeLink {
+  const events = seconds.map((second, seq) => ({
+    seq: seq + 1,
+    at: at(second),
+    kind: 'done',
+    rule: 'r',
+    message: `${second}`,
+  }));
+  const call = async (_: string, { after, limit }: { after: number; limit: number }) => ({
+    events: events.slice(after, after + limit),
+    newest: events.length,
+  });
+  const clock = { offsetMs, uncertainMs: 1 };
+  return {
+    nodeAddress: nodeAddresses(3)[index],
+    certificateSha256: certificate,
+    clock,
+    call,
+  } as unknown as NodeLink;
+}
+
+const texts = (timeline: Timeline) => timeline.entries(false).map(({ text }) => text);
+
+async function emptyState(): Promise<StateDir> {
+  const dir = mkdtempSync(join(tmpdir(), 'timeline-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  writeFileSync(join(dir, 'cluster.yaml'), '');
+  return StateDir.openWithoutLock(dir);
+}
+
+test("events are merged on the coordinator's clock, and remain while their agent fails", async () => {
+  const timeline = new Timeline();
+  await timeline.readEvents([agent(0, [10, 30]), agent(1, [80], { offsetMs: 60_000 })]);
+  await timeline.readEvents([
+    agent(0, [10, 30, 40]),
+    { ...agent(1, []), call: () => Promise.reject(new Error('gone')) },
+  ]);
+  expect(texts(timeline)).toEqual(['40', '30', '80', '10']);
+});
+
+test('the events of a reinstalled agent are read from the start, and a renewal duplicates none', async () => {
+  const timeline = new Timeline();
+  await timeline.readEvents([agent(0, [1])]);
+  await timeline.readEvents([agent(0, [5, 6], { certificate: 'b' })]);
+  await timeline.readEvents([agent(0, [5, 6], { certificate: 'c' })]);
+  expect(texts(timeline)).toEqual(['6', '5', '1']);
+});
+
+test('only the newest entries are kept', async () => {
+  const timeline = new Timeline();
+  for (const length of [700, 1_500])
+    await timeline.readEvents([
+      agent(
+        0,
+        Array.from({ length }, (_, second) => second),
+      ),
+    ]);
+  expect(texts(timeline)).toHaveLength(liveLimits.timelineEntriesMax);
+  expect(texts(timeline)[0]).toBe('1499');
+});
+
+test('an unfinished command is running only while the state is locked, and its details are omitted', async () => {
+  const [state, timeline] = [await emptyState(), new Timeline()];
+  const lines = [
+    { at: at(1), by: 'ann', action: 'token', outcome: 'ok', detail: { tokenId: 'private' } },
+    { at: at(2), by: 'ann', action: 'restart', operation: 'x', event: 'began', plan: ['private'] },
+  ];
+  for (const line of lines) await state.append(JSON.stringify(line), 'audit.jsonl');
+  expect([await timeline.readAuditLog(state), await timeline.readAuditLog(state)]).toEqual([true, false]);
+  expect(timeline.entries(true).map(({ kind }) => kind)).toEqual(['started', 'done']);
+  expect(timeline.entries(false).map(({ kind }) => kind)).toEqual(['failed', 'done']);
+  expect(JSON.stringify(timeline.entries(true))).not.toContain('private');
+});
+
+test('an incomplete commit is reported instead of being completed under the lock', async () => {
+  const state = await emptyState();
+  await state.writeJson([{ path: 'new', text: 'x' }], 'commit.json');
+  await expect(StateDir.openWithoutLock(state.path)).rejects.toMatchObject({ parts: { exit: 'failed' } });
+  expect(await state.names()).toEqual(['cluster.yaml', 'commit.json']);
+});
