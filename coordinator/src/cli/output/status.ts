@@ -146,6 +146,9 @@ export function statusProblems(status: ClusterStatus): readonly string[] {
     ...uploadLines(uploads, true)
       .slice(1)
       .map((line) => `uploads: ${line.trim()}`),
+    ...webhookLines(status.webhook)
+      .slice(1)
+      .map((line) => `webhook: ${line.trim()}`),
     ...certificateWarnings(status.certificates),
     ...rotationLines(status.rotation),
   ];
