@@ -53,7 +53,10 @@ else {
     for (const cluster of clusters) exportTo(cluster);
     exportTo('absolute', join(home, 'absolute'));
     const main = join(home, 'prometheus.yml');
-    writeFileSync(main, "scrape_config_files: ['*/scrape.yml']\nrule_files: ['*/rules.yml']\n");
+    const all = [...clusters, 'absolute', 'prod'];
+    const each = (name: string) => all.map((cluster) => `${cluster}/${name}`);
+    const included = { scrape_config_files: each('scrape.yml'), rule_files: each('rules.yml') };
+    writeFileSync(main, JSON.stringify(included));
     const output = await promtool([
       'check',
       'config',
@@ -62,7 +65,7 @@ else {
       join(home, 'null', 'prometheus.yml'),
     ]);
     expect(output).not.toContain('WARNING');
-    expect(output.match(/rules found/g)).toHaveLength(clusters.length + 4);
+    expect(output.match(/rules found/g)).toHaveLength(all.length + 1);
   });
 }
 

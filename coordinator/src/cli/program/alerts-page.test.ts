@@ -6,7 +6,7 @@ import { commandLinePattern, commandUsageError } from '../../testing/named-comma
 
 const page = readFileSync(new URL('../../../../docs/alerts.md', import.meta.url), 'utf8');
 const sections = new Map(
-  [...page.matchAll(/^### (\w+)\n([^#].*\n|\n)*/gm)].map(([text, heading]) => [heading!.toLowerCase(), text]),
+  [...page.matchAll(/^### (\w+)\n(?:(?!#).*\n)*/gm)].map(([text, heading]) => [heading!.toLowerCase(), text]),
 );
 const { rules } = ruleFile('prod').groups[0]!;
 
