@@ -63,7 +63,9 @@ describe.runIf(unavailable === undefined)('the page with samples', () => {
       await page.setViewportSize(viewport);
       for (const name of names) {
         await show(name);
-        expect(await overflowing(page, 'html, .answer, .panel, .panel-body', 'Width'), name).toEqual([]);
+        expect(await overflowing(page, 'html, .answer, .word, .panel, .panel-body', 'Width'), name).toEqual(
+          [],
+        );
         const whole = name === 'longText' ? 'html' : 'html, :is(#members, #network, #backups) .panel-body';
         if (viewport === desktop) expect(await overflowing(page, whole, 'Height'), name).toEqual([]);
       }

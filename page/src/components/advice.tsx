@@ -7,13 +7,18 @@ import { Badge } from './icon.js';
 import { Panel } from './panel.js';
 
 export function Advice({ cluster, isStale }: { cluster: LiveCluster; isStale: boolean }) {
-  const { verdict, problems, advice } = cluster;
+  const { verdict, problems, advice, runningCommand } = cluster;
   const steps = advice.filter(({ kind }) => kind === 'next').map(({ text }) => text);
   const findings = [...problems, ...advice.filter(({ kind }) => kind === 'note').map(({ text }) => text)];
   const isCalm = verdict === 'ok' && steps.length === 0 && findings.length === 0;
   const counts = findings.length > 0 && <span class="aside">{counted(findings.length, 'finding')}</span>;
   return (
     <Panel id="advice" title="What to do" aside={counts}>
+      {runningCommand !== null && !isCalm && (
+        <p class="calm">
+          <Badge tone="busy" word={`Let ${runningCommand} finish first`} />
+        </p>
+      )}
       {isCalm && (
         <p class="calm">
           {isStale ? (
