@@ -107,7 +107,7 @@ async function bundlePage() {
     banner: {},
     loader: { '.html': 'copy', '.svg': 'copy' },
   };
-  const browsers = ['chrome111', 'firefox115', 'safari16.4'];
+  const browsers = ['chrome123', 'firefox120', 'safari17.5'];
   const entries = {
     'page.js': source('dist', 'main.js'),
     'page.css': source('static', 'page.css'),
