@@ -16,8 +16,8 @@ import {
   writeExported,
   writeManifest,
 } from './export-directory.js';
+import { generatedFiles } from './generated-files.js';
 import { readMonitorFiles, replaceMonitorFiles } from './monitor-files.js';
-import { generatedFiles } from './plan/generated-files.js';
 import {
   type ExportOptions,
   type FileFacts,

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { dashboard } from './dashboard.js';
 import { generatedFiles } from './generated-files.js';
+import { dashboard } from './plan/dashboard.js';
 
 it('writes IPv4 addresses, IPv6 addresses and DNS names as targets', () => {
   const nodes = ['192.0.2.1', '2001:db8::1', 'etcd.example'].map((address) => ({

@@ -1,8 +1,8 @@
 /** Renders the exported files, except for the certificate and its key. */
 import { stringify } from 'yaml';
-import { dashboard } from './dashboard.js';
-import { ruleFile } from './rules.js';
-import { fileNames, scrapeConfig, standaloneConfig, targetGroups } from './scrape-config.js';
+import { dashboard } from './plan/dashboard.js';
+import { ruleFile } from './plan/rules.js';
+import { fileNames, scrapeConfig, standaloneConfig, targetGroups } from './plan/scrape-config.js';
 
 export interface FileInputs {
   readonly cluster: string;
