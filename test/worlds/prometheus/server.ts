@@ -2,7 +2,7 @@
 import { freePorts, startProgram, waitFor } from '../../support/index.js';
 import { prometheusProgram } from './programs.js';
 
-export interface Sample {
+interface Sample {
   readonly metric: Readonly<Record<string, string>>;
   readonly value: readonly [number, string];
 }
