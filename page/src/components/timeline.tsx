@@ -3,6 +3,7 @@ import type { LiveCluster, TimelineEntry } from '@etcd-agent/coordinator';
 import { useMemo, useState } from 'preact/hooks';
 import type { State } from '../model/states.js';
 import { clockText, dateText, zoneText } from '../model/text.js';
+import { mergedSteps } from '../model/timeline.js';
 import { Icon } from './icon.js';
 import { Choice, Panel } from './panel.js';
 
@@ -23,7 +24,7 @@ export function Timeline({ cluster: { timeline, observedAt } }: { cluster: LiveC
   // The page renders every second, and this is by far its longest list.
   const days = useMemo(() => {
     const byDay = new Map<string, TimelineEntry[]>();
-    for (const entry of timeline.filter((each) => source === 'all' || each.source === source)) {
+    for (const entry of mergedSteps(timeline).filter((each) => source === 'all' || each.source === source)) {
       const day = dateText(new Date(entry.at));
       byDay.set(day, [...(byDay.get(day) ?? []), entry]);
     }

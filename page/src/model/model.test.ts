@@ -4,6 +4,7 @@ import { freshnessOf } from './freshness.js';
 import { canvas, networkOf } from './network.js';
 import { agentsState, toleranceState } from './states.js';
 import { shortName, sizeText } from './text.js';
+import { mergedSteps } from './timeline.js';
 
 const samples = await liveSamples();
 const healthy = samples.healthy.cluster!;
@@ -82,6 +83,22 @@ describe('the summary', () => {
     };
     expect(agentsState(blocked)).toMatchObject({ tone: 'bad', detail: 'etcd1: the disk is full' });
   });
+});
+
+test('the timeline merges a decision only with its own completion', () => {
+  const entry = (node: string, kind: 'decided' | 'done' | 'failed', text: string) => ({
+    ...healthy.timeline[0]!,
+    nodes: [node],
+    kind,
+    text,
+  });
+  const others = [
+    entry('b', 'decided', 'promote: ready'),
+    entry('c', 'failed', 'promote'),
+    entry('c', 'decided', 'promote: ready'),
+  ];
+  const entries = [entry('a', 'done', 'promote'), ...others, entry('a', 'decided', 'promote: ready')];
+  expect(mergedSteps(entries)).toEqual([entry('a', 'done', 'promote: ready'), ...others]);
 });
 
 test('sizes use binary units, and long names keep both ends', () => {
