@@ -1,5 +1,5 @@
 /** Real agents serve metrics to a monitor certificate, which opens nothing else and can be revoked and rotated. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { Agent, get } from 'node:https';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
@@ -35,9 +35,9 @@ beforeAll(async () => {
   return () => cluster.close();
 });
 
-async function issue(name: string, of = cluster) {
-  const dir = mkdtempSync(join(of.dir, 'monitoring-'));
-  await of.must(['monitoring', 'export', dir, '--name', name]);
+async function issue(name: string) {
+  const dir = mkdtempSync(join(cluster.dir, 'monitoring-'));
+  await cluster.must(['monitoring', 'export', dir, '--name', name]);
   const read = (file: string) => readFileSync(join(dir, file), 'utf8');
   const certificate = read('monitor.pem');
   const { serial, notAfter } = readCertificate(certificate);
@@ -187,31 +187,21 @@ thoroughTest('the metrics follow a repair, and a hanging etcd does not block the
   for (const each of cluster.nodes) await expectMetrics(each, healthy);
 });
 
-test.runIf(thorough && hasRelease('9bfa68d'))(
-  'an older agent grants a monitor certificate nothing',
-  async () => {
-    const node = cluster.node('etcd2');
-    const [current, { agent }] = [node.agentProgram, await releasedPrograms('9bfa68d')];
-    const enrolled = await testCluster({ nodes: 1 });
-    onTestFinished(() => enrolled.close());
-    const [old] = enrolled.nodes as [TestNode];
-    await enrolled.prepare();
-    await enrolled.must(['check']);
-    await old.endAgent();
-    old.agentProgram = agent;
-    await old.startAgent();
-    const client = await issue('prometheus', enrolled);
-    expect((await scrape(old, client)).status).toBe(426);
-    await expect(dialRaw(old.ports.agent, linkPaths.link, subprotocols.link, client)).rejects.toMatchObject({
-      status: 403,
-    });
-    await old.endAgent();
-    old.agentProgram = current;
-    await old.startAgent();
-    // Without a spec, the agent has no revocation list yet.
-    expect((await scrape(old, client)).status).toBe(503);
-  },
-);
+test.runIf(thorough && hasRelease('9bfa68d'))('an older or unconfigured agent serves no metrics', async () => {
+  const other = await testCluster({ nodes: 1 });
+  onTestFinished(() => other.close());
+  const [spare] = other.nodes as [TestNode];
+  mkdirSync(spare.stateDir, { mode: 0o700 });
+  cpSync(join(cluster.node('etcd0').stateDir, 'identity.json'), join(spare.stateDir, 'identity.json'));
+  await spare.startAgent();
+  expect((await scrape(spare, monitor)).status).toBe(503);
+  await spare.endAgent();
+  spare.agentProgram = (await releasedPrograms('9bfa68d')).agent;
+  await spare.startAgent();
+  expect((await scrape(spare, monitor)).status).toBe(426);
+  const link = dialRaw(spare.ports.agent, linkPaths.link, subprotocols.link, monitor);
+  await expect(link).rejects.toMatchObject({ status: 403 });
+});
 
 thoroughTest('a revocation survives the reinstallation of a host', async () => {
   const node = cluster.node('etcd2');

@@ -1,5 +1,7 @@
 /** Formats the metrics in Prometheus's text format. */
-import { Counter, Gauge, Registry } from 'prom-client';
+import Counter from 'prom-client/lib/counter.js';
+import Gauge from 'prom-client/lib/gauge.js';
+import Registry from 'prom-client/lib/registry.js';
 import type { MetricFacts } from './families/facts.js';
 import { metricFamilies } from './families/families.js';
 

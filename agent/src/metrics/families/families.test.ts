@@ -5,6 +5,7 @@ import type { EndpointObservation } from '../../heal/observe-cluster.js';
 import type { ObservedState } from '../../heal/plan/observed-state.js';
 import { planHeal } from '../../heal/plan/plan-heal.js';
 import { cluster, id, member, observed, peer, silent } from '../../heal/plan/testdata/observed-states.js';
+import { renderMetrics } from '../render.js';
 import type { MetricFacts } from './facts.js';
 import { allMetrics, metricFamilies } from './families.js';
 
@@ -21,7 +22,7 @@ const spec = {
 const scheduled = { ...spec, snapshots: { everyMs: hourMs }, s3: {} } as MemberSpec;
 
 function assessment(change: Partial<ObservedState> = {}, serving = [1, 2, 3], ageMs = 0) {
-  const state = observed(change);
+  const state = observed({ cluster: cluster([1, 2, 3], [1, 2, 3]), peers: [peer(1), peer(3)], ...change });
   const endpoints = [1, 2, 3].map(
     (node) => ({ node: `etcd${node}`, list: serving.includes(node) ? [] : undefined }) as EndpointObservation,
   );
@@ -145,6 +146,15 @@ test('uploads report their age, and are overdue after failing for two intervals'
     'snapshot_overdue offsite': 0,
   });
   expect(metrics({ spec: scheduled, uploads: uploads(3) })['snapshot_overdue offsite']).toBe(1);
+});
+
+test('the text format has counters and gauges, and each series once', async () => {
+  const wait = { rule: 'rolledBack', reason: '' };
+  const { text } = await renderMetrics(facts({ counters: { rollbacks_total: 2 }, localWaits: [wait, wait] }));
+  expect(text).toContain('# TYPE etcd_agent_rollbacks_total counter\netcd_agent_rollbacks_total 2\n');
+  expect(text.match(/^etcd_agent_repair_blocked.*/gm)).toEqual([
+    'etcd_agent_repair_blocked{rule="rolledBack",cause="none",needs_person="true"} 1',
+  ]);
 });
 
 test('the manual lists every metric', () => {
