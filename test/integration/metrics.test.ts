@@ -187,21 +187,24 @@ thoroughTest('the metrics follow a repair, and a hanging etcd does not block the
   for (const each of cluster.nodes) await expectMetrics(each, healthy);
 });
 
-test.runIf(thorough && hasRelease('9bfa68d'))('an older or unconfigured agent serves no metrics', async () => {
-  const other = await testCluster({ nodes: 1 });
-  onTestFinished(() => other.close());
-  const [spare] = other.nodes as [TestNode];
-  mkdirSync(spare.stateDir, { mode: 0o700 });
-  cpSync(join(cluster.node('etcd0').stateDir, 'identity.json'), join(spare.stateDir, 'identity.json'));
-  await spare.startAgent();
-  expect((await scrape(spare, monitor)).status).toBe(503);
-  await spare.endAgent();
-  spare.agentProgram = (await releasedPrograms('9bfa68d')).agent;
-  await spare.startAgent();
-  expect((await scrape(spare, monitor)).status).toBe(426);
-  const link = dialRaw(spare.ports.agent, linkPaths.link, subprotocols.link, monitor);
-  await expect(link).rejects.toMatchObject({ status: 403 });
-});
+test.runIf(thorough && hasRelease('9bfa68d'))(
+  'an older or unconfigured agent serves no metrics',
+  async () => {
+    const other = await testCluster({ nodes: 1 });
+    onTestFinished(() => other.close());
+    const [spare] = other.nodes as [TestNode];
+    mkdirSync(spare.stateDir, { mode: 0o700 });
+    cpSync(join(cluster.node('etcd0').stateDir, 'identity.json'), join(spare.stateDir, 'identity.json'));
+    await spare.startAgent();
+    expect((await scrape(spare, monitor)).status).toBe(503);
+    await spare.endAgent();
+    spare.agentProgram = (await releasedPrograms('9bfa68d')).agent;
+    await spare.startAgent();
+    expect((await scrape(spare, monitor)).status).toBe(426);
+    const link = dialRaw(spare.ports.agent, linkPaths.link, subprotocols.link, monitor);
+    await expect(link).rejects.toMatchObject({ status: 403 });
+  },
+);
 
 thoroughTest('a revocation survives the reinstallation of a host', async () => {
   const node = cluster.node('etcd2');
