@@ -145,6 +145,15 @@ importers:
         specifier: ^4.4.0
         version: 4.6.7
 
+  packages/page:
+    dependencies:
+      '@etcd-agent/coordinator':
+        specifier: workspace:*
+        version: link:../../coordinator
+      preact:
+        specifier: ^11.3.0
+        version: 11.3.0
+
   packages/pki:
     dependencies:
       node-forge:
@@ -180,15 +189,6 @@ importers:
       zod:
         specifier: ^4.4.0
         version: 4.6.7
-
-  page:
-    dependencies:
-      '@etcd-agent/coordinator':
-        specifier: workspace:*
-        version: link:../coordinator
-      preact:
-        specifier: ^11.3.0
-        version: 11.3.0
 
   test:
     dependencies:

@@ -2,7 +2,6 @@ packages:
   - agent
   - coordinator
   - packages/*
-  - page
   - test
 
 # Nothing may download or compile at install time; protobufjs only prints a notice in its script, esbuild only

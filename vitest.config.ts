@@ -87,7 +87,7 @@ export default defineConfig({
           ...files(
             'unit',
             [
-              '{agent,coordinator,page,packages/*}/src/**/*.test.ts',
+              '{agent,coordinator,packages/*}/src/**/*.test.ts',
               'test/unit/**/*.test.ts',
               'test/worlds/**/*.test.ts',
               'scripts/**/*.test.mjs',

@@ -179,7 +179,6 @@ function copySources(to) {
     'agent',
     'coordinator',
     'packages',
-    'page',
   ]) {
     cpSync(join(root, name), join(to, name), {
       recursive: true,

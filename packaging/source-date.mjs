@@ -8,7 +8,6 @@ const sources = [
   'coordinator',
   'packages',
   'packaging',
-  'page',
   'scripts/package.mjs',
   'scripts/setup/esbuild.mjs',
   'CHANGELOG.md',

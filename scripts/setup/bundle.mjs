@@ -59,10 +59,10 @@ function fingerprint() {
   // The lockfile names the versions of all that is bundled, and of esbuild.
   const recipe = ['bundle.mjs', 'esbuild.mjs'].map((name) => join(import.meta.dirname, name));
   for (const file of [join(root, 'pnpm-lock.yaml'), ...recipe]) hash.update(readFileSync(file));
-  const pageFiles = join(root, 'page', 'static');
+  const pageFiles = join(root, 'packages', 'page', 'static');
   for (const name of readdirSync(pageFiles).sort()) hash.update(readFileSync(join(pageFiles, name)));
   const packages = readdirSync(join(root, 'packages')).map((name) => join('packages', name));
-  for (const project of [...programs, 'page', ...packages]) {
+  for (const project of [...programs, ...packages]) {
     const info = statSync(join(root, project, 'tsconfig.tsbuildinfo'), { throwIfNoEntry: false });
     hash.update(`${project} ${info?.mtimeMs} ${info?.size}\n`);
   }

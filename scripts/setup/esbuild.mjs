@@ -98,7 +98,7 @@ function asciiOnly(source) {
 
 /** The page of `coordinator ui`. Its files are separate, so that other commands do not read them at startup. */
 async function bundlePage() {
-  const source = (...path) => [join(root, 'page', ...path)];
+  const source = (...path) => [join(root, 'packages', 'page', ...path)];
   const forBrowsers = {
     platform: 'browser',
     format: 'iife',

@@ -95,6 +95,21 @@ const walls: readonly Wall[] = [
       imports(source, (from) => /^node:(fs|net|tls|child_process|http|https|os|process)/.test(from)),
   })),
   {
+    name: 'the page imports its own files, Preact and the types of the coordinator',
+    of: inFolder('packages/page'),
+    breach: (source) =>
+      source.imports.find(
+        ({ from, typeOnly }) =>
+          !/^(\.|preact(\/|$))/.test(from) && !(typeOnly && from === '@etcd-agent/coordinator'),
+      )?.from,
+  },
+  {
+    name: 'nothing imports the page',
+    of: () => true,
+    breach: (source) => imports(source, (from) => from === '@etcd-agent/page'),
+  },
+  onlyIn('preact', 'packages/page/'),
+  {
     name: 'agent does not import coordinator',
     of: inFolder('agent'),
     breach: (source) => imports(source, (from) => from.startsWith('@etcd-agent/coordinator')),
@@ -166,6 +181,7 @@ function onlyIn(library: string, folder: string): Wall {
 it('every wall stands', async () => {
   const sources = await sourcesOnce();
   expect(sources.length).toBeGreaterThan(80);
+  expect(sources.map(({ path }) => path)).toContain('packages/page/src/main.tsx');
   expect(breaches(sources)).toEqual([]);
 });
 
@@ -215,6 +231,10 @@ it('sees a breach of each wall', () => {
     ['coordinator/src/bootstrap/plan/x.ts', 'export async function a() {}'],
     ['packages/offsite/src/age/x.ts', `import { a } from 'age-encryption';`],
     ['packages/offsite/src/formats/x.ts', `import { a } from 'node:http';`],
+    ['packages/page/src/x.tsx', `import { a } from '@etcd-agent/coordinator';\nexport const b = <p />;`],
+    ['packages/page/src/x.ts', `import { a } from 'node:fs';`],
+    ['coordinator/src/x.ts', `import { a } from '@etcd-agent/page';`],
+    ['coordinator/src/x.ts', `import { a } from 'preact/hooks';`],
     ['agent/src/x.ts', `import forge from 'node-forge';`],
     ['agent/src/x.ts', `const etcd3 = await import('etcd3');`],
     ['agent/src/x.ts', `// \u{1f512} é\nconst etcd3 = await import('etcd3');`],
@@ -268,7 +288,7 @@ function folderGraph(sources: readonly Source[]): Graph {
 function fileGraph(sources: readonly Source[]): Graph {
   return new Map(
     sources.map(({ path, imports: all }) => [
-      path,
+      path.replace(/\.tsx$/, '.ts'),
       all
         .filter(({ from }) => from.startsWith('.'))
         .map(({ from }) => join(path, '..', from).replace(/\.js$/, '.ts')),
@@ -308,7 +328,7 @@ async function readSources(): Promise<Source[]> {
   const files = await Promise.all(
     folders.map(async (folder) =>
       (await readdir(join(root, folder), { recursive: true, withFileTypes: true }))
-        .filter((entry) => entry.isFile() && entry.name.endsWith('.ts') && !entry.name.endsWith('.d.ts'))
+        .filter((entry) => entry.isFile() && /\.tsx?$/.test(entry.name) && !entry.name.endsWith('.d.ts'))
         .map((entry) => relative(root, join(entry.parentPath, entry.name)))
         .filter((path) => !/(^|\/)(dist|node_modules)\//.test(path)),
     ),

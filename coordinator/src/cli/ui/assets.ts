@@ -1,4 +1,4 @@
-/** The files of the page. The build creates them from page/ and writes them next to the program's bundle. */
+/** The files of the page. The build creates them from packages/page and writes them next to the bundle. */
 import { readFile } from 'node:fs/promises';
 import { bundleFolder } from '../../bundle-folder.js';
 
