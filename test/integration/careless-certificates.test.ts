@@ -9,7 +9,7 @@ const runner = new HierarchyRunner();
 afterAll(() => runner.close());
 
 // Three ordinary hierarchies, a serverAuth-only root and a SHA-1 signature.
-test.each(sampled([3, 12, 15, 34, 85], 2))(
+test.each(sampled([3, 12, 15, 34, 85], 4))(
   'CA hierarchy %i works for all clients or is refused',
   async (seed) => {
     const { failure } = await runner.run(seed, askedOr(versionOfSeed(2)));

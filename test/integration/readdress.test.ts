@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { expect, type TestContext, test } from 'vitest';
 import { askedOr, clusterOf, etcdVersions, expectEnd, type TestCluster } from '../support/index.js';
+import { thorough } from '../support/thorough.js';
 import { powerOff } from '../worlds/loopback/faults.js';
 import { Writer } from '../worlds/loopback/writer.js';
 
@@ -77,7 +78,7 @@ test(
   testMsMax,
 );
 
-test(
+test.runIf(thorough)(
   'if a host is lost halfway, the other two finish at their new addresses',
   async (context) => {
     const cluster = await clusterOf(context, { version: askedOr('3.4.23') });

@@ -13,7 +13,7 @@ import {
   tarOf,
   waitFor,
 } from '../support/index.js';
-import { sampled } from '../support/thorough.js';
+import { sampled, thorough } from '../support/thorough.js';
 import { askV2 } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
@@ -124,7 +124,7 @@ describe.each(sampled(paths, 2))('a cluster with etcd %s', (...path) => {
 
   // Each time from the version after it.
   for (const [at, version] of sampled([path[1], path[0]], 2).entries()) {
-    test.skipIf(path[2] < '3.6')(`turns round on its way back to etcd ${version}`, async () => {
+    test.runIf(thorough && path[2] >= '3.6')(`turns round on its way back to etcd ${version}`, async () => {
       const former = path[2 - at]!;
       await goesHalfWayTo(version, former);
       await goesTo(former);
