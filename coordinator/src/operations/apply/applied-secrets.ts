@@ -9,6 +9,7 @@ import type { AppliedSecret } from './apply-secrets.js';
 export const appliedUploads: AppliedSecret<UploadConfig> = {
   secret: uploadSecret,
   keys: /^snapshots($|\.s3\b)/,
+  sendsOtherSecret: ({ notifiers = [] }) => notifiers.length > 0,
   test: ({ progress }, { state, name }, config, links) =>
     progress.phase('Test the S3 destination', () => checkDestination(state, name, config, links)),
   afterSending: ({ state, name }, { settings }) => claimDestination(state, name, settings),
@@ -19,5 +20,6 @@ export const appliedUploads: AppliedSecret<UploadConfig> = {
 export const appliedWebhook: AppliedSecret<WebhookConfig> = {
   secret: webhookSecret,
   keys: /^webhook\b/,
+  sendsOtherSecret: ({ uploaders = [] }) => uploaders.length > 0,
   check: () => refusals.testWebhook().next,
 };

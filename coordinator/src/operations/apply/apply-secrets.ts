@@ -29,6 +29,8 @@ export interface AppliedSecret<Config extends SecretConfig> {
   readonly secret: AgentSecret<Config>;
   /** Matches the topology keys that configure the feature. */
   readonly keys: RegExp;
+  /** Whether the plan sends a different kind of secret, which a failure of this one must not block. */
+  sendsOtherSecret(plan: LivePlan): boolean;
   /** Tests the configuration from the agents that are about to receive it. Returns warnings or throws Failure. */
   test?(context: CommandContext, owner: Owner, config: Config, links: readonly NodeLink[]): Promise<string[]>;
   afterSending?(owner: Owner, config: Config): Promise<void>;
@@ -79,7 +81,7 @@ export async function rehearseSecret<C extends SecretConfig>(
     const warnings = await applied.test?.(context, owner, config, named(links, observed.outdated));
     return { tested: config, warnings: warnings ?? [] };
   } catch (error) {
-    const hasOtherWork = plan.changes.length + plan.restarts.length > 0;
+    const hasOtherWork = plan.changes.length + plan.restarts.length > 0 || applied.sendsOtherSecret(plan);
     if (!(error instanceof Failure) || changesSettings || !hasOtherWork) throw error;
     const { what, where = [] } = error.parts;
     return {

@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest';
+import { silentContext } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
+import { appliedUploads, appliedWebhook } from './applied-secrets.js';
+import { type AppliedSecret, type Owner, rehearseSecret } from './apply-secrets.js';
+import type { ApplyPlan, LivePlan } from './plan/apply-facts.js';
+
+const unreadable = new Failure({ exit: 'usage', what: 'cannot read the file' });
+
+function rehearse<C extends { settings: unknown }>(applied: AppliedSecret<C>, change: Partial<LivePlan>) {
+  const plan = { kind: 'live', changes: [], restarts: [], ...change } as ApplyPlan & LivePlan;
+  const config = () => {
+    throw unreadable;
+  };
+  return rehearseSecret(applied, silentContext('/unused'), {} as Owner, plan, {
+    observed: { outdated: [], config },
+    links: [],
+  });
+}
+
+test('an unreadable file fails an apply that has nothing else to do', async () => {
+  await expect(rehearse(appliedWebhook, { uploaders: [] })).rejects.toBe(unreadable);
+  await expect(rehearse(appliedUploads, { notifiers: [] })).rejects.toBe(unreadable);
+});
+
+test('an unreadable file of one secret does not block the rotation of the other', async () => {
+  const warned = { warnings: [expect.any(String)] };
+  expect(await rehearse(appliedWebhook, { uploaders: ['n0'] })).toEqual(warned);
+  expect(await rehearse(appliedUploads, { notifiers: ['n0'] })).toEqual(warned);
+});
