@@ -4,16 +4,15 @@ import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import type { View } from '../../base/view.js';
-import { readLostCluster } from '../../cluster/core/lost-cluster.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import { unfinishedMigration } from '../../operations/migrate/migration-record.js';
 import type { RestorePlan } from '../../operations/restore/plan/plan-restore.js';
-import { bootstrappedRecord } from '../../operations/restore/record.js';
+import { bootstrappedRecord, isOnNewHosts } from '../../operations/restore/record.js';
 import { type RestorableFile, readRestorable } from '../../operations/restore/restorable-file.js';
 import type { ObservedRestore } from '../../operations/restore/restore-change.js';
 import { RestoreChange, restorableRecord } from '../../operations/restore/restore-change.js';
 import { resumeChange } from '../../operations/restore/resume-change.js';
-import { isUndoing, restoreCommand } from '../../operations/restore/run-operation.js';
+import { isUndoing, type OperationResult, restoreCommand } from '../../operations/restore/run-operation.js';
 import { declined, runChange } from '../../operations/runner/run-change.js';
 import type { SnapshotRequest } from '../../operations/snapshots/plan/snapshot-argument.js';
 import { withSnapshotArgument } from '../../operations/snapshots/resolve-snapshot.js';
@@ -75,13 +74,12 @@ async function restoreFrom(
   const { sha256, bytes, seal } = file;
   const preview = (plan: RestorePlan, observed: ObservedRestore) =>
     restorePlanText({ ...file, path }, plan, observed);
-  const isRebuild = (await readLostCluster(cluster.state)) !== undefined;
   const outcome = await runChange(context, new RestoreChange(context, { ...flags, file }), {
     ...flags,
     preview,
   });
   const { plan, observed, notes } = outcome;
-  if (outcome.kind === 'done') return restoredView(observed.cluster, outcome.result, isRebuild);
+  if (outcome.kind === 'done') return resultView(observed.cluster, outcome.result);
   return {
     document: {
       ...plan,
@@ -112,9 +110,13 @@ export async function resumeRestore(
   if (outcome.kind !== 'done') throw declined();
   const { observed, result } = outcome;
   const view =
-    'operation' in result ? restoredView(observed.cluster, result) : nothingToResumeView(result, begin);
+    'operation' in result ? await resultView(observed.cluster, result) : nothingToResumeView(result, begin);
   if ((await unfinishedMigration(observed.cluster.state, result.record)) === undefined) return view;
   return { ...view, notes: [...(view.notes ?? []), `next: ${refusals.migrationNotCompared().next}`] };
+}
+
+async function resultView(cluster: Cluster, result: OperationResult): Promise<View> {
+  return restoredView(cluster, result, await isOnNewHosts(cluster.state, result.operation.id));
 }
 
 export function missingSnapshotArgument(): Failure {
