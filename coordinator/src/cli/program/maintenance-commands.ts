@@ -1,5 +1,5 @@
 /** Registers the `compact`, `defrag`, `restart`, `upgrade`, `alarm` and `quota` commands. */
-import { InvalidArgumentError } from 'commander';
+import { InvalidArgumentError, Option } from 'commander';
 import { parseSize, whyNotSize } from '../../base/sizes.js';
 import {
   command,
@@ -120,9 +120,12 @@ export function maintenanceCommands(): void {
     alarm,
     'disarm [type]',
     'disarm an alarm once its cause is fixed, then test a write on every member',
-  ).action((type: string | undefined) =>
-    runCommand(async () => (await import('../commands/alarm.js')).alarmDisarm(await context(), type)),
-  );
+  )
+    // This command never prompts, but scripts pass --yes to every step of the NOSPACE procedure.
+    .addOption(new Option('-y, --yes').hideHelp())
+    .action((type: string | undefined) =>
+      runCommand(async () => (await import('../commands/alarm.js')).alarmDisarm(await context(), type)),
+    );
   const quota = commandGroup('quota', 'show or set the database size quota').action(() =>
     runCommand(async () => (await import('../commands/quota.js')).quota(await context())),
   );

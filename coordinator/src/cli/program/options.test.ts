@@ -31,6 +31,11 @@ it.each(['restore', 'recover'])('%s --resume changes something, and takes no --d
   });
 });
 
+it('alarm disarm accepts --yes', () => {
+  const disarm = everyCommand(program).find((each) => each.name() === 'disarm')!;
+  expect(disarm.parseOptions(['--yes']).unknown).toEqual([]);
+});
+
 describe('restore --without', () => {
   it('leaves the file to the command, before or behind it', () => {
     expect(fileAndNodes(undefined, ['etcd2', 'a.db'])).toEqual({ file: 'a.db', without: ['etcd2'] });
