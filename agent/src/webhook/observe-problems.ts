@@ -43,6 +43,7 @@ export function problemObserver(host: AgentHost, sources: Sources): () => Promis
       repairMs: observed.journal && ageOf(observed.journal.startedAt),
       backups: spec.snapshots && {
         everyMs: spec.snapshots.everyMs,
+        unchangedMs: await specAgeMs(host),
         ageMs: schedule.ageMs(),
         failure: last?.ok === false ? last.text : undefined,
         uploads: uploads && {
@@ -55,6 +56,12 @@ export function problemObserver(host: AgentHost, sources: Sources): () => Promis
       },
     });
   };
+}
+
+async function specAgeMs({ files, paths, clock }: AgentHost): Promise<number> {
+  const status = await files.stat(paths.spec);
+  const changedMs = status.kind === 'file' ? status.changedMs : undefined;
+  return changedMs === undefined ? 0 : clock.now().getTime() - changedMs;
 }
 
 async function expiringCertificates(host: AgentHost): Promise<ProblemFacts['expiring']> {

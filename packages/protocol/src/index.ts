@@ -1,3 +1,4 @@
+export { isBackupOverdue, snapshotGracePeriods } from './backup-overdue.js';
 export {
   type CallerRole,
   caGeneration,
@@ -137,7 +138,6 @@ export {
 } from './schemas/s3.js';
 export {
   type SnapshotPolicy,
-  snapshotGracePeriods,
   snapshotPolicySchema,
   snapshotsToPrune,
 } from './schemas/snapshot-policy.js';

@@ -1,5 +1,5 @@
 /** Metrics about scheduled snapshots and their uploads. All of them are absent without a schedule. */
-import { snapshotGracePeriods } from '@etcd-agent/protocol';
+import { areUploadsOverdue, assessSnapshots } from '../../snapshots/plan/overdue-backups.js';
 import { type MetricFacts, type Metrics, type Series, seconds, type Value } from './facts.js';
 import { currentAssessment, isMemberExpected } from './observation.js';
 
@@ -38,20 +38,16 @@ export function backupMetrics(facts: MetricFacts): Metrics {
   };
 }
 
-/** While an agent is unreachable, snapshots are overdue only if they fail here, because that agent may have a newer one. */
 export function overdueBackups(facts: MetricFacts): Record<'local' | 'offsite', boolean | undefined> {
   const { spec, snapshot, uploads, now } = facts;
-  const graceMs = snapshotGracePeriods * (spec.snapshots?.everyMs ?? Number.POSITIVE_INFINITY);
+  const everyMs = spec.snapshots?.everyMs ?? Number.POSITIVE_INFINITY;
   const observed = currentAssessment(facts)?.observed;
-  const peers = observed?.peers.filter(({ node }) => !observed.me.unwanted.includes(node));
-  const ofPeers = peers?.map((peer) => (peer.kind === 'up' ? peer.view.snapshotAgeMs : undefined));
-  const local =
-    ofPeers &&
-    ![snapshot.ageMs, ...ofPeers].some((ageMs) => typeof ageMs === 'number' && ageMs <= graceMs) &&
-    (unchangedMs(facts) ?? 0) > graceMs &&
-    (snapshot.isFailing || !ofPeers.includes(undefined));
-  const failure = uploads?.failure;
-  return { local, offsite: uploads && !!failure && now.getTime() - Date.parse(failure.since) > graceMs };
+  const own = { ...snapshot, everyMs, unchangedMs: unchangedMs(facts) ?? 0 };
+  const failingMs = uploads?.failure ? now.getTime() - Date.parse(uploads.failure.since) : 0;
+  return {
+    local: observed && assessSnapshots(observed, own).isOverdue,
+    offsite: uploads && areUploadsOverdue(everyMs, failingMs),
+  };
 }
 
 function unchangedMs({ now, specChangedMs }: MetricFacts): number | undefined {

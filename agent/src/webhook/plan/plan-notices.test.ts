@@ -55,13 +55,13 @@ test('a problem stays open while it cannot be observed, and is resolved after an
   ).toEqual([fired, '13 resolved prod/nodeUnreachable/a']);
 });
 
-test('a problem can shorten or extend the delay', () => {
+test('a problem can shorten the delay', () => {
   const findings = {
     ...none,
     quorumLost: [{ ...problem, delayMsMax: minuteMs }],
-    snapshotsOverdue: [{ ...problem, delayMsMin: 8 * minuteMs }],
+    snapshotsOverdue: [problem],
   };
-  expect(replay(times(10, findings))).toEqual(['1 firing prod/quorumLost', '8 firing prod/snapshotsOverdue']);
+  expect(replay(times(10, findings))).toEqual(['1 firing prod/quorumLost', '5 firing prod/snapshotsOverdue']);
 });
 
 test('a lasting problem is repeated once a day', () => {
@@ -76,6 +76,11 @@ test('each repair is announced once, under a key of its own', () => {
     'prod/repaired/a/2',
     'prod/repaired/a/3',
   ]);
+});
+
+test('a node that the operator has added is not announced as repaired', () => {
+  const joined = { rule: 'rejoinReplaced', startedMs: 0, endedMs: 1, oldMemberId: '0', newMemberId: '1' };
+  expect(repairNotices([joined], [], { cluster: 'prod', node: 'a' })).toEqual([]);
 });
 
 test('text from the cluster cannot leave its code span or become a mention', () => {

@@ -44,11 +44,11 @@ export function planNotices(
     if (check === 'unknown') continue;
     const present = check.map((problem) => ({ problem, notice: noticeOf(type, problem, moment) }));
     for (const { problem, notice } of present) {
-      const { delayMsMin = 0, delayMsMax = delayMs } = problem;
+      const { delayMsMax = delayMs } = problem;
       const reported = firing.get(notice.key);
       const isDue =
         reported === undefined
-          ? hasLasted(notice.key, Math.max(delayMsMin, Math.min(delayMs, delayMsMax)))
+          ? hasLasted(notice.key, Math.min(delayMs, delayMsMax))
           : Math.abs(wallMs - reported.wallMs) >= reminderMs;
       if (!isDue) continue;
       firing.set(notice.key, notice);
@@ -86,14 +86,17 @@ interface Repair {
   readonly newMemberId: string;
 }
 
-/** Returns a notice for each repair whose new member ID is not in `announced`. */
+/**
+ * Returns a notice for each repair whose new member ID is not in `announced`. A host that the operator has added or
+ * reinstalled also joins through a repair, which is not reported.
+ */
 export function repairNotices(
   history: readonly Repair[],
   announced: readonly string[],
   { cluster, node }: { readonly cluster: string; readonly node: string },
 ): Notice[] {
   return history
-    .filter(({ newMemberId }) => !announced.includes(newMemberId))
+    .filter(({ rule, newMemberId }) => rule !== 'rejoinReplaced' && !announced.includes(newMemberId))
     .map(({ rule, startedMs, endedMs, oldMemberId, newMemberId }) => ({
       key: `${cluster}/repaired/${node}/${newMemberId}`,
       status: 'info',

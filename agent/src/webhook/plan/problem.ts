@@ -22,8 +22,7 @@ export interface Problem {
   readonly detail: string;
   /** A read-only command that explains the problem and prints the remedy. */
   readonly next: string;
-  /** Bounds that override the configured delay. */
-  readonly delayMsMin?: number;
+  /** Limits the configured delay. */
   readonly delayMsMax?: number;
 }
 

@@ -40,7 +40,16 @@ function present(state: ObservedState, change: Partial<ProblemFacts> = {}): stri
 }
 
 function backups(change: Partial<NonNullable<ProblemFacts['backups']>>): Partial<ProblemFacts> {
-  return { backups: { everyMs: hourMs, ageMs: 0, failure: undefined, uploads: undefined, ...change } };
+  return {
+    backups: {
+      everyMs: hourMs,
+      unchangedMs: 9 * hourMs,
+      ageMs: 0,
+      failure: undefined,
+      uploads: undefined,
+      ...change,
+    },
+  };
 }
 
 test('a healthy cluster has no problem of any type', () => {
@@ -56,6 +65,13 @@ test('the peers of a dead host report it, also if only its agent is dead', () =>
 test('an agent without a quorum reports that and does not blame its peers', () => {
   expect(present(isolated)).toEqual(['quorumLost']);
   expect(findings(isolated)).toMatchObject({ nodeUnreachable: 'unknown', alarmActive: 'unknown' });
+});
+
+test('only an agent that reaches no other agent names its own node as a possible cause', () => {
+  const namesItself = [{ summary: expect.stringContaining('etcd2') }];
+  expect(findings(isolated).quorumLost).toMatchObject(namesItself);
+  const withPeer = observed({ cluster: noQuorum, peers: [peer(1, { etcd: 'down' }), silent(3)] });
+  expect(findings(withPeer).quorumLost).toMatchObject([{ summary: expect.not.stringContaining('etcd2') }]);
 });
 
 test('a lost quorum is reported even if another rule hides it from the healing plan', () => {
@@ -122,9 +138,10 @@ test('snapshots are overdue if no agent has one from the last two intervals', ()
   const old = backups({ ageMs: 3 * hourMs });
   expect(present(ages(hourMs), old)).toEqual([]);
   expect(present(ages(null), old)).toEqual(['snapshotsOverdue']);
-  expect(findings(ages(null), backups({ ageMs: null })).snapshotsOverdue).toMatchObject([
-    { delayMsMin: 2 * hourMs },
-  ]);
+  expect(present(ages(null), backups({ ageMs: null }))).toEqual(['snapshotsOverdue']);
+  // A configuration change starts a new grace period, but resolves nothing.
+  const changed = backups({ ageMs: 3 * hourMs, unchangedMs: hourMs });
+  expect(findings(ages(null), changed).snapshotsOverdue).toBe('unknown');
   expect(findings(hostDown, old).snapshotsOverdue).toBe('unknown');
   expect(present(hostDown, backups({ ageMs: 3 * hourMs, failure: 'disk full' }))).toContain(
     'snapshotsOverdue',
@@ -136,6 +153,9 @@ test('uploads are a problem after failing for two intervals', () => {
     backups({ uploads: { isConfigured: true, failure: { forMs: ms, message: 'no route' } } });
   expect(present(observed(), failing(hourMs))).toEqual([]);
   expect(present(observed(), failing(3 * hourMs))).toEqual(['uploadsFailing etcd2']);
+  const uploads = { isConfigured: false, failure: null };
+  expect(present(observed(), backups({ uploads, unchangedMs: hourMs }))).toEqual([]);
+  expect(present(observed(), backups({ uploads }))).toEqual(['uploadsFailing etcd2']);
 });
 
 test('a removed node resolves everything', () => {

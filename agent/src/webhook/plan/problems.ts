@@ -70,10 +70,14 @@ function lostQuorum({ observed, isChanging }: ProblemFacts): Check {
     .map(({ node }) => node);
   return [
     {
-      summary: 'etcd has no quorum and cannot accept writes',
+      // An agent that reaches no other agent cannot tell an outage from a partition that isolates only its own host.
+      summary:
+        silent.length > 0 && !peers.some(({ kind }) => kind === 'up')
+          ? `etcd has no quorum, or ${me.node} is cut off from it`
+          : 'etcd has no quorum and cannot accept writes',
       detail:
         silent.length === 0
-          ? 'every agent responds'
+          ? 'every agent responds, but too few etcd members do'
           : `${me.node} cannot reach the agents on ${silent.join(', ')}`,
       next: 'coordinator status',
       delayMsMax: quorumDelayMsMax,

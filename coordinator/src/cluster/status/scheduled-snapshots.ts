@@ -1,5 +1,5 @@
 /** Summarizes scheduled snapshots for `status`. This module has no side effects. */
-import { type AgentEvent, type PeerView, snapshotGracePeriods } from '@etcd-agent/protocol';
+import { type AgentEvent, isBackupOverdue, type PeerView, snapshotGracePeriods } from '@etcd-agent/protocol';
 import { ageText, parseDuration } from '../../base/durations.js';
 import type { SnapshotSettings } from '../../store/topology/snapshot-settings.js';
 
@@ -45,11 +45,7 @@ export function newestSnapshot(views: Views): ScheduledSnapshots['newest'] {
   return ages.sort((a, b) => a.ageMs - b.ageMs)[0] ?? null;
 }
 
-/**
- * Snapshots are overdue if none has succeeded within the grace period and the schedule has been in effect for at least
- * that long. Either of two facts proves the second condition: the configuration has not changed, or an agent has been
- * trying without success. The events keep a failure visible when an operator changes an unrelated setting.
- */
+/** The events show how long an agent has been trying, which keeps a failure visible when an unrelated setting changes. */
 export function scheduledSnapshots(
   settings: SnapshotSettings,
   views: Views,
@@ -66,9 +62,8 @@ export function scheduledSnapshots(
       .slice(events.findLastIndex(({ kind }) => kind === 'done') + 1)
       .filter(({ ageMs }) => ageMs < newestMs),
   }));
-  const overdue =
-    (history.isComplete && history.unchangedMs > graceMs) ||
-    attempts.some(({ events }) => events.some(({ ageMs }) => ageMs > graceMs));
+  const failingMs = Math.max(0, ...attempts.flatMap(({ events }) => events.map(({ ageMs }) => ageMs)));
+  const overdue = isBackupOverdue({ ...history, graceMs, newestMs, failingMs });
   if (!overdue) return onTime;
   const failures = attempts.flatMap(({ node, events }) => {
     const last = events.findLast(({ kind }) => kind === 'failed' || kind === 'waiting');

@@ -1,5 +1,5 @@
 /** Summarizes snapshot uploads for `status`. This module has no side effects. */
-import type { UploadProblem } from '@etcd-agent/protocol';
+import { isBackupOverdue, type UploadProblem } from '@etcd-agent/protocol';
 import { ageText } from '../../base/durations.js';
 import type { SnapshotSettings } from '../../store/topology/snapshot-settings.js';
 import { noneText, snapshotGraceMs } from './scheduled-snapshots.js';
@@ -34,28 +34,27 @@ export interface UploadedSnapshots {
   readonly unconfigured: readonly string[];
 }
 
-/**
- * Uploads are overdue if one agent has been failing for the whole grace period, or if the bucket has no snapshot from
- * that period although the configuration has not changed. Returns null if the topology has no destination.
- */
+/** Returns null if the topology has no destination. */
 export function uploadedSnapshots(
   settings: SnapshotSettings,
   facts: UploadFacts | undefined,
 ): UploadedSnapshots | null {
   if (settings?.s3 === undefined || facts === undefined) return null;
   const { bucket, prefix } = settings.s3;
-  const graceMs = snapshotGraceMs(settings);
   const uploads = facts.agents.flatMap(({ node, newest }) => (newest === null ? [] : [{ node, ...newest }]));
   const newest = uploads.sort((a, b) => a.ageMs - b.ageMs)[0] ?? null;
   const failures = facts.agents.flatMap(({ node, failure }) =>
     failure === null ? [] : [{ node, ...failure }],
   );
-  const isStale =
-    facts.isComplete && facts.unchangedMs > graceMs && (newest === null || newest.ageMs > graceMs);
   return {
     destination: `s3://${bucket}${prefix === '' ? '' : `/${prefix}`}`,
     newest,
-    overdue: isStale || failures.some(({ forMs }) => forMs > graceMs),
+    overdue: isBackupOverdue({
+      ...facts,
+      graceMs: snapshotGraceMs(settings),
+      newestMs: newest?.ageMs ?? Number.POSITIVE_INFINITY,
+      failingMs: Math.max(0, ...failures.map(({ forMs }) => forMs)),
+    }),
     failures,
     unconfigured: facts.agents.filter(({ isConfigured }) => !isConfigured).map(({ node }) => node),
   };

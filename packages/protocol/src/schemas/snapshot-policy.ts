@@ -57,6 +57,3 @@ export function snapshotsToPrune<T extends Prunable>(
   });
   return going.reverse();
 }
-
-/** Snapshots or uploads are overdue after this many intervals without a success. */
-export const snapshotGracePeriods = 2;
