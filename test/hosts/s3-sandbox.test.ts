@@ -1,10 +1,6 @@
 /** The packaged agent uploads a snapshot from inside its systemd sandbox. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
-import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
-import { pipeline } from 'node:stream';
 import { Bucket, downloadSnapshot, generateIdentity, listSnapshots } from '@etcd-agent/offsite';
 import { expect, test } from 'vitest';
 import { startS3Front } from '../support/s3-front.js';
@@ -13,7 +9,8 @@ import { until } from './lab/commands.js';
 import { fromPackage, type Host } from './lab/host.js';
 import type { Lab } from './lab/lab.js';
 import { enrol, listening } from './lab/operator.js';
-import { checkout, labNamespace, runDir, subnet } from './lab/places.js';
+import { checkout, runDir } from './lab/places.js';
+import { relayIntoLab } from './lab/relay.js';
 import { property } from './lab/services.js';
 import { thoroughStory } from './lab/story.js';
 
@@ -44,7 +41,12 @@ function uploadFromSandbox(lab: Lab): void {
       snapshots: {
         every: '1h',
         minFreeBytes: 0,
-        s3: { ...destination, endpoint: relay.endpoint, credentialsFile, recipients: [key.recipient] },
+        s3: {
+          ...destination,
+          endpoint: `http://${relay.address}`,
+          credentialsFile,
+          recipients: [key.recipient],
+        },
       },
     };
     writeFileSync(join(runDir, 'cluster.yaml'), JSON.stringify(topology));
@@ -86,33 +88,4 @@ function uploadFromSandbox(lab: Lab): void {
       s3.credentials.full.secretAccessKey,
     );
   }, 400_000);
-}
-
-/** The lab has no route to this machine's loopback interface, so a Unix socket carries the connections across. */
-async function relayIntoLab(port: number): Promise<{ endpoint: string; stop(): void }> {
-  const path = join(runDir, 's3.sock');
-  const outside = createServer((client) => pipeline(client, connect(port, '127.0.0.1'), client, () => {}));
-  await once(outside.listen(path), 'listening');
-  const script = `const [, path, address] = process.argv;
-    net.createServer((client) => stream.pipeline(client, net.connect(path), client, () => {}))
-      .listen(9000, address, () => console.log('listening'));
-    process.stdin.resume().on('end', () => process.exit());`;
-  const inside = spawn('ip', [
-    'netns',
-    'exec',
-    labNamespace,
-    process.execPath,
-    '-e',
-    script,
-    path,
-    subnet.coordinator,
-  ]);
-  await once(inside.stdout, 'data');
-  return {
-    endpoint: `http://${subnet.coordinator}:9000`,
-    stop() {
-      inside.kill();
-      outside.close();
-    },
-  };
 }

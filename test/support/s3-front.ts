@@ -109,9 +109,14 @@ function reject(response: ServerResponse, status: number, code: string, nowMs = 
 }
 
 /** Returns the key, followed by the certificate. */
-export function selfSignedCertificate(): string {
+export function selfSignedCertificate(address = '127.0.0.1'): string {
   const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', '-'];
-  const names = ['-subj', '/CN=S3 test', '-addext', `subjectAltName=IP:127.0.0.1,DNS:*.${virtualHostDomain}`];
+  const names = [
+    '-subj',
+    '/CN=S3 test',
+    '-addext',
+    `subjectAltName=IP:${address},DNS:*.${virtualHostDomain}`,
+  ];
   return execFileSync('openssl', ['req', '-x509', '-days', '2', ...key, ...names], {
     encoding: 'utf8',
     stdio: 'pipe',
