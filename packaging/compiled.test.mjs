@@ -12,17 +12,34 @@ test('a package runs its program with the code it brings, which is the same in e
   const files = await compiledFiles({ 'main.cjs': source }, process.execPath);
   expect(files.map(({ path }) => path)).toEqual([
     'bundle/start.cjs',
+    'bundle/main.cjs',
     expect.stringMatching(/^bundle\/main\.cjs-\w+\.code$/),
   ]);
   const again = await compiledFiles({ 'main.cjs': source }, process.execPath);
-  expect(again.map(({ contents }) => Buffer.compare(contents, files.shift().contents))).toEqual([0, 0]);
+  expect(again.map(({ contents }) => Buffer.compare(contents, files.shift().contents))).toEqual([0, 0, 0]);
   const folder = mkdtempSync(join(tmpdir(), 'compiled-'));
   try {
     for (const { path, contents } of again)
       writeFileSync(join(folder, path.slice('bundle/'.length)), contents);
-    writeFileSync(join(folder, 'main.cjs'), source);
     const { stdout } = await capture(process.execPath, [join(folder, 'start.cjs'), 'health']);
     expect(stdout).toMatch(/^health at \S*main\.cjs:1:/);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+});
+
+test('a bundle runs with its own compiled code, and never with that of another version', async () => {
+  const build = (word) => compiledFiles({ 'main.cjs': `console.log('${word}')` }, process.execPath);
+  const [[start, , oldCode], [, bundle, code]] = await Promise.all([build('old'), build('new')]);
+  const folder = mkdtempSync(join(tmpdir(), 'compiled-'));
+  const write = ({ path, contents }) => writeFileSync(join(folder, path.slice('bundle/'.length)), contents);
+  const run = async () => (await capture(process.execPath, [join(folder, 'start.cjs'), 'health'])).stdout;
+  try {
+    for (const file of [start, bundle, oldCode]) write(file);
+    expect(await run()).toBe('new\n');
+    // V8 compares only the length of the source, so this shows that the code file is used.
+    write({ ...code, contents: oldCode.contents });
+    expect(await run()).toBe('old\n');
   } finally {
     rmSync(folder, { recursive: true });
   }
@@ -32,16 +49,20 @@ test('where its Node cannot run, a package is made without', async () => {
   expect(await compiledFiles({ 'main.cjs': source }, '/nonexistent/node')).toEqual([]);
 });
 
-test('only a plain status command runs the status bundle', async () => {
-  const sources = { 'main.cjs': `console.log('main')`, 'status.cjs': `console.log('status')` };
+test('help and a plain status command run their own bundles', async () => {
+  const sources = Object.fromEntries(
+    ['main', 'status', 'help'].map((name) => [`${name}.cjs`, `console.log('${name}')`]),
+  );
   const folder = mkdtempSync(join(tmpdir(), 'compiled-'));
   try {
     for (const { path, contents } of await compiledFiles(sources, process.execPath))
       writeFileSync(join(folder, path.slice('bundle/'.length)), contents);
-    for (const [name, text] of Object.entries(sources)) writeFileSync(join(folder, name), text);
     for (const [args, bundle] of [
       [['status'], 'status'],
       [['--state', '/a b', 'status', '-o', 'json'], 'status'],
+      [[], 'help'],
+      [['status', '--help'], 'help'],
+      [['--state', 'a help', 'health'], 'main'],
       [['status', '--watch'], 'main'],
       [['heal', 'status'], 'main'],
       [['--state', 'status', 'health'], 'main'],

@@ -29,23 +29,29 @@ export async function partsOf({ program, isCompiled }, architecture, standIn) {
   const bundle = await bundleProgram(program, 'node24');
   const node =
     standIn === undefined ? await runtime(architecture) : { node: standIn, licence: join(root, 'LICENSE') };
-  const main = bundle.files.at(-1).contents;
   // Compiling runs the packaged Node.js, and a build must not depend on whether this machine can emulate arm64.
-  const compiled =
+  const files =
     isCompiled && standIn === undefined && architecture === 'amd64'
-      ? await compiledCoordinator(main, node.node)
-      : [];
+      ? await withCompiledCode(bundle.files, node.node)
+      : bundle.files;
   return {
-    bundle: { ...bundle, files: [...compiled, ...bundle.files] },
+    bundle: { ...bundle, files },
     node,
     commands: await commandsOf(program),
   };
 }
 
-async function compiledCoordinator(main, node) {
-  const status = await bundleStatus('node24');
-  const files = await compiledFiles({ 'main.cjs': main, 'status.cjs': status }, node);
-  return files.length === 0 ? [] : [...files, { path: 'bundle/status.cjs', contents: status }];
+async function withCompiledCode(files, node) {
+  const sourceOf = (name) => files.find(({ path }) => path === `bundle/${name}`).contents;
+  const compiled = await compiledFiles(
+    {
+      'main.cjs': sourceOf('main.cjs'),
+      'help.cjs': sourceOf('help.cjs'),
+      'status.cjs': await bundleStatus('node24'),
+    },
+    node,
+  );
+  return [...compiled, ...files.filter(({ path }) => !compiled.some((each) => each.path === path))];
 }
 
 /**
@@ -93,10 +99,25 @@ function launcher(product, files) {
   const run = (bundle, flags) =>
     `exec ${[`${folder}/bin/node`, ...flags, '--disable-warning=DEP0123'].join(' ')} ${folder}/${bundle} "$@"`;
   const has = (name) => files.some(({ path }) => path === name);
-  const main = has('bundle/start.cjs') ? 'bundle/start.cjs' : 'bundle/main.cjs';
+  const start = (flags) => run('bundle/start.cjs', flags);
+  const lines = has('bundle/start.cjs')
+    ? [forStatus(start(['--min-semi-space-size=32'])), start(product.nodeFlags)]
+    : [
+        has('bundle/help.cjs') ? forHelp(run('bundle/help.cjs', [])) : '',
+        run('bundle/main.cjs', product.nodeFlags),
+      ];
   return `#!/bin/sh
 unset NODE_OPTIONS NODE_PATH
-${has('bundle/help.cjs') ? forHelp(run('bundle/help.cjs', [])) : ''}${run(main, product.nodeFlags)}
+${lines.join('')}
+`;
+}
+
+/** With a larger heap, `status` needs no garbage collection. This V8 flag does not invalidate compiled code. */
+function forStatus(command) {
+  return `case " $* " in
+  *' --watch'*) ;;
+  *' status '*) ${command} ;;
+esac
 `;
 }
 

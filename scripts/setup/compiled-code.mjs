@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { accessSync, constants, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { basename, dirname } from 'node:path';
-import { cachedDataVersionTag, setFlagsFromString } from 'node:v8';
+import { dirname } from 'node:path';
+import { cachedDataVersionTag } from 'node:v8';
 import { Script } from 'node:vm';
 
 const digestBytes = 32;
@@ -11,28 +11,21 @@ const digestBytes = 32;
 /**
  * Runs a file as `require` does. It has no `import()` in it: a script whose code was kept loses how it imports (Node 20).
  * @param {string} file a bundle, whole in itself
- * @param {number} [codeBytesMin] what less is compiled by the end was no run of much use to the next; Infinity: nothing is kept
+ * @param {number} [codeBytesMin] what less is compiled by the end was no run of much use to the next
  */
 export function runBundle(file, codeBytesMin = 1_000_000) {
   const source = readFileSync(file);
   const codeFile = codeFileOf(file);
   const script = compile(file, source, readCode(codeFile, source));
   const isRefused = script.cachedDataRejected !== false;
-  if (isRefused && codeBytesMin < Number.POSITIVE_INFINITY && isWritable(dirname(file)))
+  if (isRefused && isWritable(dirname(file)))
     process.once('exit', () => keepCode(codeFile, source, script, codeBytesMin));
-  const module = { exports: {} };
-  script.runInThisContext()(module.exports, createRequire(file), module, file, dirname(file));
+  run(script, file);
 }
 
-/** Keeps the code of all functions of a bundle, and runs none of them. @param {string} file */
-export function compileWhole(file) {
-  const source = readFileSync(file);
-  setFlagsFromString('--no-lazy');
-  // Its folder would be in the code. V8 takes the name that a script is run with.
-  const script = compile(basename(file), source);
-  // The code is for a V8 with the usual flags.
-  setFlagsFromString('--lazy');
-  keepCode(codeFileOf(file), source, script, 0);
+export function run(script, file) {
+  const module = { exports: {} };
+  script.runInThisContext()(module.exports, createRequire(file), module, file, dirname(file));
 }
 
 /** Of this V8 with these flags: another one refuses the code. */
@@ -40,7 +33,7 @@ function codeFileOf(file) {
   return `${file}-${cachedDataVersionTag().toString(16)}.code`;
 }
 
-function compile(file, source, cachedData) {
+export function compile(file, source, cachedData) {
   return new Script(
     `(function (exports, require, module, __filename, __dirname) {${source.toString('utf8')}\n})`,
     { filename: file, cachedData },

@@ -77,17 +77,6 @@ describe('the compiled code of a bundle', () => {
     expect(readdirSync(folder).sort()).toEqual(['main.cjs', code]);
   });
 
-  it('of a whole program is made without running it, and is what the program then runs with', () => {
-    writeProgram('one');
-    const module = JSON.stringify(join(import.meta.dirname, 'compiled-code.mjs'));
-    const code = `import(${module}).then((m) => m.compileWhole(process.argv[1]));`;
-    expect(spawnSync(process.execPath, ['--eval', code, file], { encoding: 'utf8' }).stdout).toBe('');
-    const [made] = kept();
-    const { mtimeMs } = statSync(join(folder, made));
-    expect(run()).toBe('one');
-    expect(statSync(join(folder, made)).mtimeMs, 'one that is refused would be made again').toBe(mtimeMs);
-  });
-
   it('of a run that compiled little is not kept', () => {
     writeProgram('one', 10);
     expect(run()).toBe('one');

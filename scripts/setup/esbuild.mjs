@@ -141,6 +141,16 @@ const onlyStatus = {
       ({ kind, path }) =>
         kind === 'dynamic-import' && path !== '../commands/status.js' ? { path, external: true } : undefined,
     );
+    // Other code in the bundle imports these built-in modules. Load each one only if it is used.
+    build.onResolve({ filter: /^(node:)?(child_process|readline\/promises|zlib)$/ }, ({ path }) => ({
+      path,
+      namespace: 'on-demand',
+    }));
+    build.onLoad({ filter: /./, namespace: 'on-demand' }, ({ path }) => ({
+      contents: `module.exports = Object.create(new Proxy({}, {
+        get: (_, name) => (name === '__esModule' ? undefined : process.getBuiltinModule('${path}')[name]),
+      }));`,
+    }));
   },
 };
 

@@ -129,7 +129,16 @@ function decodeCertificate(pem: string, what: string): ParsedCertificate {
   }
 }
 
-export function describeCertificate({ x509, extensions }: ParsedCertificate): Certificate {
+/** Describing a certificate takes as long as parsing it. */
+const descriptions = new WeakMap<ParsedCertificate, Certificate>();
+
+export function describeCertificate(parsed: ParsedCertificate): Certificate {
+  const description = descriptions.get(parsed) ?? readFields(parsed);
+  descriptions.set(parsed, description);
+  return description;
+}
+
+function readFields({ x509, extensions }: ParsedCertificate): Certificate {
   const key = x509.publicKey;
   const legacy = x509.toLegacyObject();
   return {

@@ -1,15 +1,16 @@
 /** Implements the Terminal interface using stdin and stderr. */
 import { createInterface, type Interface } from 'node:readline/promises';
+import { isatty } from 'node:tty';
 import type { Terminal } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 
 export function processTerminal(): Terminal {
-  const { stdin: input, stderr: output } = process;
+  const output = process.stderr;
   return {
     show: (text) => void output.write(`${text}\n`),
     ask:
-      input.isTTY && output.isTTY
-        ? (question) => promptOnTerminal(createInterface({ input, output }), question)
+      isatty(0) && output.isTTY
+        ? (question) => promptOnTerminal(createInterface({ input: process.stdin, output }), question)
         : undefined,
   };
 }

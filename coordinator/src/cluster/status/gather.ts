@@ -91,14 +91,17 @@ export async function gatherStatus(cluster: Cluster): Promise<StatusFacts> {
   const taken = record?.adoption?.stage === 'taking' ? record.adoption.taken : undefined;
   const nodeAddresses = cluster.nodeAddresses.filter(({ name }) => taken?.includes(name) ?? true);
   const wanted = wantedNodes(nodeAddresses, record);
-  const [agents, observed, certificates, rotation, unfinished, knownCas] = await Promise.all([
-    viewAgents(cluster, record),
-    record === undefined ? undefined : viewMembers({ ...cluster, nodeAddresses }, wanted),
-    ownCertificates(cluster),
-    readRotation(cluster.state),
-    unfinishedChange(cluster.state),
-    readKnownCas(cluster),
-  ]);
+  const [agents, observed, certificates, rotation, unfinished, knownCas, operatorRevoked] = await Promise.all(
+    [
+      viewAgents(cluster, record),
+      record === undefined ? undefined : viewMembers({ ...cluster, nodeAddresses }, wanted),
+      ownCertificates(cluster),
+      readRotation(cluster.state),
+      unfinishedChange(cluster.state),
+      readKnownCas(cluster),
+      isOperatorRevoked(cluster),
+    ],
+  );
   const recent = <T>(key: string, read: () => Promise<T>) => cluster.session?.recent(key, read) ?? read();
   const facts = {
     cluster,
@@ -117,7 +120,7 @@ export async function gatherStatus(cluster: Cluster): Promise<StatusFacts> {
     certificates,
     unfinished,
     knownCas,
-    operatorRevoked: await isOperatorRevoked(cluster),
+    operatorRevoked,
   };
   return { ...facts, stale: undefined, ...(await staleFacts(cluster, agents.newerSpec)) };
 }

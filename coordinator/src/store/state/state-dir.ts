@@ -9,6 +9,7 @@ import * as z from 'zod';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { leftoversIn } from './leftovers.js';
+import { readStateFile } from './read-state-file.js';
 
 const secret = { mode: 0o600 } as const;
 
@@ -190,13 +191,8 @@ export class StateDir {
     await linuxFiles.makeDirectory(this.file(...parts), { mode: 0o700 });
   }
 
-  async text(...parts: string[]): Promise<string | undefined> {
-    try {
-      return await linuxFiles.readText(this.file(...parts));
-    } catch (error) {
-      if (error instanceof FileError && error.missing) return undefined;
-      throw error;
-    }
+  text(...parts: string[]): Promise<string | undefined> {
+    return readStateFile(this.file(...parts));
   }
 
   async write(text: string, ...parts: string[]): Promise<void> {
