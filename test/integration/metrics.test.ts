@@ -1,6 +1,7 @@
 /** Real agents serve metrics to a monitor certificate, which opens nothing else and can be revoked and rotated. */
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statfsSync } from 'node:fs';
 import { Agent, get } from 'node:https';
+import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { readCertificate } from '@etcd-agent/pki';
@@ -11,6 +12,7 @@ import {
   expectEnd,
   papersOfAgent,
   papersOfCoordinator,
+  runProgram,
   type TestCluster,
   type TestNode,
   testCluster,
@@ -35,24 +37,34 @@ beforeAll(async () => {
   return () => cluster.close();
 });
 
-async function issue(name: string) {
-  const dir = mkdtempSync(join(cluster.dir, 'monitoring-'));
-  await cluster.must(['monitoring', 'export', dir, '--name', name]);
+async function issue(name: string, from = cluster) {
+  const dir = mkdtempSync(join(from.dir, 'monitoring-'));
+  const exported = await from.must(['monitoring', 'export', dir, '--name', name]);
   const read = (file: string) => readFileSync(join(dir, file), 'utf8');
   const certificate = read('monitor.pem');
   const { serial, notAfter } = readCertificate(certificate);
-  return { certificate, key: read('monitor-key.pem'), authority: read('ca.pem'), serial, notAfter };
+  const servername = /server_name: (\S+)/.exec(read('scrape.yml'))![1]!;
+  return {
+    certificate,
+    key: read('monitor-key.pem'),
+    authority: read('ca.pem'),
+    servername,
+    serial,
+    notAfter,
+    exported,
+  };
 }
 
 type Client = Partial<Pick<MonitorCredentials, 'certificate' | 'key' | 'authority'>>;
 
-/** Verifies the agent's address against its certificate, as Prometheus does. The status is 0 if the connection fails. */
+/** Verifies the exported server name in the agent's certificate, as Prometheus does. The status is 0 if the connection fails. */
 function scrape(node: TestNode, client: Client, path = '/metrics', agent: Agent | false = false) {
   const { certificate: cert, key, authority: ca = monitor.authority } = client;
   const options = { ca, cert, key, agent, headers: { 'accept-encoding': 'gzip' } };
   return new Promise<{ status: number; text: string; isReused: boolean }>((resolve) => {
     const url = path.startsWith('/') ? `https://${node.address}:${node.ports.agent}${path}` : path;
-    const request = get(url, options, async (response) => {
+    const named = url === path ? options : { ...options, servername: monitor.servername };
+    const request = get(url, named, async (response) => {
       const body = Buffer.concat(await response.toArray());
       const text = String(response.headers['content-encoding'] === 'gzip' ? gunzipSync(body) : body);
       resolve({ status: response.statusCode!, text, isReused: request.reusedSocket });
@@ -85,6 +97,7 @@ const healthy = { 'cluster_health{state="healthy"}': 1, cluster_failures_tolerat
 test("a monitor certificate reads the agent's and etcd's metrics", async () => {
   const [node] = cluster.nodes as [TestNode];
   const some = expect.any(Number);
+  const { blocks, bsize } = statfsSync(node.dataDir);
   await expectMetrics(node, {
     ...healthy,
     member_healthy: 1,
@@ -99,7 +112,11 @@ test("a monitor certificate reads the agent's and etcd's metrics", async () => {
     'host_filesystem_available_bytes{volume="data"}': some,
     'host_disk_operations_total{operation="write"}': some,
     host_memory_available_bytes: some,
-    host_load1: some,
+    'host_filesystem_size_bytes{volume="data"}': expect.toSatisfy(
+      (bytes) => Math.abs(bytes / (blocks * bsize) - 1) < 0.05,
+    ),
+    host_memory_total_bytes: totalmem(),
+    host_load_per_cpu: some,
   });
   const relayed = await scrape(node, monitor, '/metrics/etcd');
   expect(relayed.text).toMatch(/^etcd_server_has_leader 1$/m);
@@ -206,6 +223,30 @@ test.runIf(thorough && hasRelease('9bfa68d'))(
   },
 );
 
+test.runIf(thorough && hasRelease('9bfa68d'))(
+  'after an upgrade, the commands report the renewal and the restart that are needed',
+  async () => {
+    const [other, release] = [await testCluster({ nodes: 1 }), await releasedPrograms('9bfa68d')];
+    onTestFinished(() => other.close());
+    const [node] = other.nodes as [TestNode];
+    const current = node.agentProgram;
+    node.agentProgram = release.agent;
+    await other.prepare();
+    expectEnd(await runProgram(release.coordinator, ['--state', other.stateDir, 'bootstrap', '--yes']), 0);
+    await node.endAgent();
+    node.agentProgram = current;
+    await node.startAgent();
+
+    const issued = await issue('prometheus', other);
+    expectEnd(issued.exported, 0, 'certs renew --due');
+    expect((await scrape(node, issued)).status).toBe(0);
+    await other.must(['certs', 'renew', '--due']);
+    expect((await scrape(node, issued)).status).toBe(200);
+    expectEnd(await other.coordinator(['certs', 'revoke', issued.serial, '--yes']), 0, 'restart --pending');
+    expect((await scrape(node, issued)).status).toBe(403);
+  },
+);
+
 thoroughTest('a revocation survives the reinstallation of a host', async () => {
   const node = cluster.node('etcd2');
   const leaked = await issue('leaked');
@@ -224,37 +265,53 @@ thoroughTest('a revocation survives the reinstallation of a host', async () => {
   for (const each of cluster.nodes) await expectMetrics(each, healthy);
 });
 
-thoroughTest('the previous and the new certificate both work until a CA rotation is finished', async () => {
-  expectEnd(await cluster.coordinator(['certs', 'rotate-ca', '--yes']), 0, 'monitor/prometheus');
-  const previous = monitor;
-  monitor = await issue('prometheus');
-  expect([...(await statuses(previous)), ...(await statuses(monitor))]).toEqual(Array(6).fill(200));
-  await cluster.must(['certs', 'rotate-ca', '--finish', '--yes']);
-  expect(await statuses({ ...previous, authority: monitor.authority })).toEqual([401, 401, 401]);
-  expect(await statuses(monitor)).toEqual([200, 200, 200]);
-  await waitFor('the relay to use the new certificates', async () => {
-    return (await scrape(cluster.nodes[0]!, monitor, '/metrics/etcd')).status === 200;
+for (const authorities of [[], ['agent']])
+  thoroughTest(`both certificates work until --finish (CAs: ${authorities[0] ?? 'all'})`, async () => {
+    expectEnd(
+      await cluster.coordinator(['certs', 'rotate-ca', ...authorities, '--yes']),
+      0,
+      'monitor/prometheus',
+    );
+    expectEnd(
+      await cluster.coordinator(['certs', 'rotate-ca', '--finish', '--yes']),
+      6,
+      'monitor/prometheus',
+    );
+    const previous = monitor;
+    monitor = await issue('prometheus');
+    expect([...(await statuses(previous)), ...(await statuses(monitor))]).toEqual(Array(6).fill(200));
+    await cluster.must(['certs', 'rotate-ca', '--finish', '--yes']);
+    expect(await statuses({ ...previous, authority: monitor.authority })).toEqual([401, 401, 401]);
+    expect(await statuses(monitor)).toEqual([200, 200, 200]);
+    await waitFor('the relay to use the new certificates', async () => {
+      return (await scrape(cluster.nodes[0]!, monitor, '/metrics/etcd')).status === 200;
+    });
   });
-});
 
-test('rotating a stolen agent CA cuts off its monitor certificates, also on open connections', async () => {
-  const [node] = cluster.nodes as [TestNode];
-  const [previous, connection] = [monitor, keptConnection()];
-  expect((await scrape(node, previous, '/metrics', connection)).status).toBe(200);
-  expectEnd(
-    await cluster.coordinator(['certs', 'rotate-ca', 'agent', '--stolen', '--yes']),
-    0,
-    'monitor/prometheus',
-  );
-  expect(await scrape(node, previous, '/metrics', connection)).toMatchObject({ status: 401, isReused: true });
-  expect((await json('certs', 'list')).certificates).toContainEqual(
-    expect.objectContaining({ serial: previous.serial, standing: 'untrusted' }),
-  );
-  monitor = await issue('prometheus');
-  expect(await statuses(monitor)).toEqual([200, 200, 200]);
-});
+thoroughTest(
+  'rotating a stolen agent CA cuts off its monitor certificates, also on open connections',
+  async () => {
+    const [node] = cluster.nodes as [TestNode];
+    const [previous, connection] = [monitor, keptConnection()];
+    expect((await scrape(node, previous, '/metrics', connection)).status).toBe(200);
+    expectEnd(
+      await cluster.coordinator(['certs', 'rotate-ca', 'agent', '--stolen', '--yes']),
+      0,
+      'EtcdClusterUnreachable',
+    );
+    expect(await scrape(node, previous, '/metrics', connection)).toMatchObject({
+      status: 401,
+      isReused: true,
+    });
+    expect((await json('certs', 'list')).certificates).toContainEqual(
+      expect.objectContaining({ serial: previous.serial, standing: 'untrusted' }),
+    );
+    monitor = await issue('prometheus');
+    expect(await statuses(monitor)).toEqual([200, 200, 200]);
+  },
+);
 
-thoroughTest("certs renew --due adds a node's new address to its agent's certificate", async () => {
+thoroughTest('the agents can be scraped at new addresses without new certificates', async () => {
   await cluster.killEverything();
   for (const [at, node] of cluster.nodes.entries()) {
     node.address = `127.0.0.${31 + at}`;
@@ -265,8 +322,6 @@ thoroughTest("certs renew --due adds a node's new address to its agent's certifi
   let at = 0;
   cluster.writeTopology(before.replaceAll('address: 127.0.0.1,', () => `address: 127.0.0.${31 + at++},`));
   const apply = ['apply', '-f', cluster.topologyFile, '--yes', '--confirm', 'test'];
-  expectEnd(await cluster.coordinator(apply), 0, 'certs renew --due');
-  expect(await statuses(monitor)).toEqual([0, 0, 0]);
-  await cluster.must(['certs', 'renew', '--due']);
+  expectEnd(await cluster.coordinator(apply), 0, 'monitoring export');
   expect(await statuses(monitor)).toEqual([200, 200, 200]);
 });

@@ -13,6 +13,7 @@ import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { pasteNext } from '../support/advice.js';
 import { expectEnd, fingerprint, type TestCluster, testCluster, workspace } from '../support/index.js';
+import { thorough, thoroughTest } from '../support/thorough.js';
 
 let cluster: TestCluster;
 let home: string;
@@ -21,7 +22,7 @@ let dir: string;
 beforeAll(async () => {
   home = workspace('export');
   dir = join(home, 'prod');
-  cluster = await testCluster();
+  cluster = await testCluster({ nodes: thorough ? 3 : 1 });
   await cluster.prepare();
   expectEnd(await cluster.coordinator(['monitoring', 'export', dir]), 1);
   expectEnd(await cluster.bootstrap(), 0);
@@ -86,6 +87,13 @@ test('a revoked certificate is replaced, and the key keeps its permissions', asy
   expect(statSync(join(dir, 'monitor-key.pem')).mode & 0o777).toBe(0o640);
 });
 
+test('an export to another directory warns that the previous certificate stays valid', async () => {
+  const { serial } = await exportFiles();
+  const { stdout } = await cluster.must(['monitoring', 'export', join(home, 'typo'), '-o', 'json']);
+  expect(JSON.parse(stdout).warnings).toEqual([expect.stringContaining(`certs revoke ${serial}`)]);
+  await cluster.must(['certs', 'revoke', JSON.parse(stdout).certificate.serial, '--yes']);
+});
+
 test('an unknown key is moved aside', async () => {
   writeFileSync(join(dir, 'monitor-key.pem'), 'another key');
   expect((await exportFiles()).warnings).toHaveLength(1);
@@ -94,7 +102,7 @@ test('an unknown key is moved aside', async () => {
   expect(existsSync(join(dir, 'monitor-key.pem'))).toBe(true);
 });
 
-test('after a member is removed, only the targets change', async () => {
+thoroughTest('after a member is removed, only the targets change', async () => {
   await cluster.must(['member', 'remove', 'etcd2', '--yes']);
   expect((await exportFiles()).changes).toEqual(['targets.json updated']);
   const groups = JSON.parse(read('targets.json')) as { labels: { node: string } }[];

@@ -85,12 +85,14 @@ else
     });
 
     thoroughTest('scrapes continue through a CA rotation, without restarting Prometheus', async () => {
-      await coordinator('certs', 'rotate-ca', '--yes');
-      await everyTargetIsScraped();
-      await coordinator('monitoring', 'export', exported);
-      await everyTargetIsScraped();
-      await coordinator('certs', 'rotate-ca', '--finish', '--yes');
-      await everyTargetIsScraped();
+      for (const authorities of [[], ['agent']]) {
+        await coordinator('certs', 'rotate-ca', ...authorities, '--yes');
+        await everyTargetIsScraped();
+        await coordinator('monitoring', 'export', exported);
+        await everyTargetIsScraped();
+        await coordinator('certs', 'rotate-ca', '--finish', '--yes');
+        await everyTargetIsScraped();
+      }
       expect(await everFired()).toEqual([]);
     });
 

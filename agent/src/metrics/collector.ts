@@ -37,6 +37,7 @@ export interface Collector {
 
 const often = { reuseMs: 2_000, keepMs: 120_000 };
 const rarely = { reuseMs: 25_000, keepMs: 120_000 };
+const slowly = { reuseMs: 115_000, keepMs: 300_000 };
 
 export function openCollector(sources: MetricSources): Collector {
   const { reconciler, schedule, uploader, plannedChanges } = sources;
@@ -57,7 +58,7 @@ export function openCollector(sources: MetricSources): Collector {
     return status.kind === 'file' ? status.changedMs : undefined;
   });
   const spaces = volumes.map((volume) =>
-    boundedRead(clock, often, async () => {
+    boundedRead(clock, slowly, async () => {
       const { etcd, snapshots } = await spec();
       const snapshotsDir = snapshots && (snapshots.dir ?? paths.snapshotsDir);
       const path = { data: etcd.dataDir, wal: etcd.walDir, snapshots: snapshotsDir, state: paths.stateDir }[

@@ -34,7 +34,7 @@ export interface MetricFacts {
   readonly specChangedMs: number | undefined;
   readonly offsets: readonly { readonly peer: string; readonly offsetMs: number }[];
   readonly memory: { readonly totalBytes: number; readonly availableBytes: number } | undefined;
-  readonly load: { readonly load1: number; readonly cpus: number; readonly busyRatio: number } | undefined;
+  readonly load: { readonly perCpu: number; readonly cpus: number; readonly busyRatio: number } | undefined;
   readonly disks: { readonly reads: number; readonly writes: number } | undefined;
   readonly space: readonly {
     readonly volume: (typeof volumes)[number];

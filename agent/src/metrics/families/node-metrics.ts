@@ -34,7 +34,7 @@ export function nodeMetrics(facts: MetricFacts): Metrics {
     ],
     host_memory_total_bytes: ["The host's memory.", memory?.totalBytes],
     host_memory_available_bytes: ['Memory that programs can use without swapping.', memory?.availableBytes],
-    host_load1: ["The host's load average over one minute.", load?.load1],
+    host_load_per_cpu: ['The highest of the 1, 5 and 15-minute load averages, per CPU.', load?.perCpu],
     host_cpus: ['Number of CPUs.', load?.cpus],
     host_cpu_busy_ratio: [
       'The share of CPU time that was not idle since the previous reading.',

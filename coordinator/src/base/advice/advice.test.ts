@@ -88,6 +88,8 @@ const sample: UnionToIntersection<RowFacts> = {
   file: 'cluster.yaml',
   path: '/usr/bin/etcd',
   dir: '/tmp/playground',
+  label: 'monitor/prometheus',
+  exportedBy: 'monitoring export /root/etcd-prod',
   size: '4 GiB',
   faults: ['kill', 'hang'],
 };

@@ -18,7 +18,7 @@ export async function monitoringExport(
 ): Promise<View> {
   const outcome = await runChange(context, exportChange(context, dir, given));
   const { certificate, movedAside } = resultOfChange(outcome);
-  const { directory, cluster, nodes, levels, monitor, name, previous, options } = outcome.observed;
+  const { directory, cluster, nodes, levels, monitor, name, previous, options, unnamed } = outcome.observed;
   const { serial, notAfter } = readCertificate(certificate);
   const actionOn = (existing: unknown): FileAction =>
     monitor.isUsable ? 'unchanged' : existing === undefined ? 'created' : 'updated';
@@ -33,6 +33,16 @@ export async function monitoringExport(
       .filter(({ action }) => action === 'edited')
       .map(({ path }) => `${path} was edited and has been kept; the generated version is ${path}.new`),
     ...movedAside.map((path) => `an unknown certificate or key was moved to ${path}`),
+    ...(monitor.isUsable || monitor.elsewhere === undefined
+      ? []
+      : [
+          `monitor/${name} was already exported to ${monitor.elsewhere.directory ?? 'another directory'}, and that certificate stays valid. Use --name for a second Prometheus, or revoke it: ${coordinator()} certs revoke ${monitor.elsewhere.serial}`,
+        ]),
+    ...(unnamed.length === 0
+      ? []
+      : [
+          `Prometheus cannot verify ${unnamed.join(', ')} until you renew the agent certificates, which needs no restart: ${coordinator()} certs renew --due`,
+        ]),
     ...(unreachable.length === 0
       ? []
       : [`cannot check that these agents serve metrics: ${unreachable.join(', ')}`]),
@@ -51,7 +61,7 @@ export async function monitoringExport(
     notes: [
       ...warnings.map((warning) => `warning: ${warning}`),
       `the certificate monitor/${name} is valid until ${notAfter.toISOString().slice(0, 10)}`,
-      ...(previous === undefined ? firstSteps(directory, options.path) : []),
+      ...(previous === undefined ? firstSteps(directory, options) : []),
       ...(previous !== undefined && changed
         ? ['next: copy the files to the Prometheus host, and reload Prometheus']
         : []),
@@ -62,7 +72,7 @@ export async function monitoringExport(
   };
 }
 
-function firstSteps(directory: string, path = '.'): string[] {
+function firstSteps(directory: string, { path = '.', docsUrl }: ExportOptions): string[] {
   const destination = path === '.' ? 'the Prometheus host' : `${path} on the Prometheus host`;
   return [
     `to try it: prometheus --config.file=${shellWord(join(directory, fileNames.prometheus))}`,
@@ -70,6 +80,11 @@ function firstSteps(directory: string, path = '.'): string[] {
     `  1. copy the directory to ${destination}, and make Prometheus's user the owner of ${fileNames.key}`,
     `  2. list ${fileNames.scrape} under scrape_config_files and ${fileNames.rules} under rule_files, and reload Prometheus`,
     `  3. import ${fileNames.dashboard} into Grafana`,
+    ...(docsUrl === undefined
+      ? [
+          "for links that open from a pager, publish the manual's alerts.md and repeat this command with --docs-url URL",
+        ]
+      : []),
     'repeat this command after you add, remove or move a node, and during a CA rotation',
   ];
 }

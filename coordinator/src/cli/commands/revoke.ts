@@ -30,7 +30,9 @@ export async function certsRevoke(
     notes,
   } = outcome;
   const document = { kind: 'CertsRevoke', names: operator ? [] : [name], operator, serials, dryRun, steps };
-  const silent = dryRun ? outcome.observed.reached.failures : resultOfChange(outcome);
+  const { missed: silent, pending } = dryRun
+    ? { missed: outcome.observed.reached.failures, pending: [] }
+    : resultOfChange(outcome);
   const missed = silent.map(({ nodeAddress }) => nodeAddress.name);
   if (dryRun)
     return {
@@ -45,6 +47,12 @@ export async function certsRevoke(
     notes: [
       ...failedAgentNotes(silent, 'does not enforce the revocation yet'),
       ...(silent.length === 0 ? [] : [`to send the revocation again: ${coordinator()} certs renew --due`]),
+      ...(pending.length === 0
+        ? []
+        : [
+            `the agents enforce the revocation already, but etcd on ${pending.join(', ')} started without revocation lists and has a pending restart`,
+            `when convenient: ${refusals.restartPending().next}`,
+          ]),
       ...(isMonitor ? [] : [`established connections stay open; to close them: ${coordinator()} restart`]),
       ...(operator
         ? [

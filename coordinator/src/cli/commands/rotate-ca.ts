@@ -58,13 +58,15 @@ export async function rotateCa(
           ]
         : []),
       ...monitors.map(
-        ({ label, name }) =>
-          `${label} needs a new certificate and CA file: ${coordinator()} ${exportCommand(name)}`,
+        (each) =>
+          `${each.label} needs a new certificate and CA file: ${coordinator()} ${exportCommand(each)}`,
       ),
       ...(overlaps
-        ? [`when every application has its new certificate files: ${coordinator()} certs rotate-ca --finish`]
+        ? [
+            `when ${authorities.includes('etcd') ? 'every application' : 'Prometheus'} has its new certificate files: ${coordinator()} certs rotate-ca --finish`,
+          ]
         : []),
-      ...(action === 'rotate'
+      ...(action === 'rotate' || authorities.every((name) => name === 'agent')
         ? []
         : ['members trust the removed CAs until they restart', `next: ${refusals.restartPending().next}`]),
       `earlier exports of the state directory are outdated; to create a new one: ${coordinator()} state export FILE`,

@@ -4,7 +4,6 @@ import type { CertificateUse } from '@etcd-agent/protocol';
 import { certificateUse } from '@etcd-agent/protocol';
 import type { ExitName } from '../../base/failure.js';
 import type { CertificateRow } from '../../store/ca/certificate-row.js';
-import { exportCommand } from '../../store/ca/monitor.js';
 
 const dayMs = 24 * 3_600_000;
 
@@ -33,12 +32,12 @@ const commands: Readonly<Record<CertificateUse, string>> = {
 };
 
 function renewedBy(
-  { name, isClient, monitor, replacedSerial, keptBy }: CertificateRow,
+  { name, isClient, exportedBy, replacedSerial, keptBy }: CertificateRow,
   own: readonly string[],
 ): string {
   if (keptBy !== undefined) return 'apply -f FILE';
   if (replacedSerial !== undefined) return `certs revoke ${replacedSerial}`;
-  if (monitor !== undefined) return exportCommand(monitor);
+  if (exportedBy !== undefined) return exportedBy;
   if (isClient) return `certs client ${name}`;
   return own.includes(name) ? 'apply -f FILE' : commands[certificateUse(name)];
 }
@@ -54,7 +53,11 @@ export function certificateRows(certificates: readonly CertificateRow[], now: Da
     const notBefore = row.notBefore === undefined ? undefined : new Date(row.notBefore);
     return {
       ...row,
-      ca: row.isClient ? 'etcd' : row.monitor !== undefined ? 'agent' : (authorities[row.name] ?? 'itself'),
+      ca: row.isClient
+        ? 'etcd'
+        : row.exportedBy !== undefined
+          ? 'agent'
+          : (authorities[row.name] ?? 'itself'),
       daysLeft: Math.floor((notAfter.getTime() - now.getTime()) / dayMs),
       standing: row.isUntrusted ? 'untrusted' : classifyExpiry({ notBefore, notAfter }, now),
       renewedBy: renewedBy(row, own),

@@ -11,7 +11,7 @@ const remainingWork: Readonly<Record<RotationStage, string>> = {
   trusting: 'the previous CAs issue certificates until every member trusts the new ones',
   issuing: 'nodes may still lack certificates from the new CAs',
   restarting: 'members may still need a restart to trust the new CAs',
-  overlapping: 'the previous etcd CA stays trusted while applications get new certificates',
+  overlapping: 'the previous CAs stay trusted while their clients get new certificates',
   dropping: 'nodes may still trust the previous CAs',
   finishing: 'the removal of the previous CAs is incomplete',
   aborting: 'the rollback to the previous CAs is incomplete',

@@ -14,18 +14,7 @@ export async function monitoringNotes(
       .sort()
       .join();
   const monitors = targets(before) === targets(after) ? [] : await currentMonitors(state);
-  const hasMoved = after.some(({ name, address }) =>
-    before.some((old) => old.name === name && old.address !== address),
+  return monitors.map(
+    (each) => `after this change, update the Prometheus targets: ${coordinator()} ${exportCommand(each)}`,
   );
-  return [
-    ...(hasMoved && monitors.length > 0
-      ? [
-          `after this change, add the new addresses to the agents' certificates for Prometheus: ${coordinator()} certs renew --due`,
-        ]
-      : []),
-    ...monitors.map(
-      ({ name }) =>
-        `after this change, update the Prometheus targets: ${coordinator()} ${exportCommand(name)}`,
-    ),
-  ];
 }

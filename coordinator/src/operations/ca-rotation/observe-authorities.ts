@@ -1,6 +1,8 @@
 /** Reads the CAs in the state directory and collects the information needed to plan a rotation. */
+
 import { pathToRoot, readCertificate } from '@etcd-agent/pki';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { currentMonitors, exportCommand } from '../../store/ca/monitor.js';
 import { haveSameRoot, isOwnCa } from '../../store/ca/own-ca.js';
 import type { AuthorityName } from '../../store/ca/plan/renewal.js';
 import { readRotation, readStandby } from '../../store/ca/rotation-record.js';
@@ -15,6 +17,9 @@ export async function observeAuthorities({
 }: Pick<Cluster, 'state' | 'topology'>): Promise<RotationFacts> {
   const { own } = topology.pkiSettings;
   return {
+    monitors: (await currentMonitors(state))
+      .filter(({ isAccepted }) => isAccepted)
+      .map((each) => ({ ...each, exportedBy: exportCommand(each) })),
     startedAt: new Date().toISOString(),
     stored: await readRotation(state),
     restorable: Object.keys(await readStandby(state)),

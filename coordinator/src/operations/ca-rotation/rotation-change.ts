@@ -13,7 +13,6 @@ import type { Reached } from '../../cluster/link/connect.js';
 import { combineNodeFailures } from '../../cluster/link/connect.js';
 import type { Issued } from '../../store/ca/issued.js';
 import { clientsOnPreviousCa, readIssued, stillValid } from '../../store/ca/issued.js';
-import { currentMonitors } from '../../store/ca/monitor.js';
 import { authoritiesOf, stageOf } from '../../store/ca/plan/rotation-stages.js';
 import { rotationAdvice } from '../../store/ca/rotation-record.js';
 import { readAuthority } from '../../store/ca/signing-authority.js';
@@ -24,7 +23,13 @@ import { outageText } from '../rolling/plan/check-restarts.js';
 import type { Change, Outline, Scope, Steps } from '../runner/change.js';
 import { observeAuthorities } from './observe-authorities.js';
 import type { RotationFacts, RotationPlan, RotationRequest } from './plan/plan-rotation.js';
-import { planRotation, restartsMembers, rotationSteps, whyIrreversible } from './plan/plan-rotation.js';
+import {
+  planRotation,
+  rejectedMonitors,
+  restartsMembers,
+  rotationSteps,
+  whyIrreversible,
+} from './plan/plan-rotation.js';
 import type { PreparedStage } from './run-stage.js';
 import { executeStage, observeForRotation, prepareStage, requireRestartable } from './run-stage.js';
 
@@ -34,7 +39,6 @@ interface Observed extends RotationFacts {
   readonly restarts: RestartFacts;
   /** Applications whose certificates were issued by the previous etcd CA. */
   readonly behind: readonly string[];
-  readonly monitors: Awaited<ReturnType<typeof currentMonitors>>;
   /** The addresses of the connected clients. */
   readonly connected: readonly string[];
 }
@@ -63,7 +67,6 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
       reached,
       restarts: await observeForRotation(maintenance, reached),
       behind: await clientsOnPreviousCa(cluster.state),
-      monitors: await currentMonitors(cluster.state),
       connected: [...new Set(clients.map(({ address }) => address))],
     };
   }
@@ -88,10 +91,7 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
     return plan;
   }
 
-  outline(
-    plan: RotationPlan,
-    { maintenance: { cluster, nodeAddresses }, behind, monitors }: Observed,
-  ): Outline {
+  outline(plan: RotationPlan, { maintenance: { cluster, nodeAddresses }, behind }: Observed): Outline {
     const nodes = nodeAddresses.map(({ name }) => name);
     const { name } = cluster.topology;
     const outage = plan.stages.some((stage) => restartsMembers(plan.record, stage)) ? outageText(nodes) : '';
@@ -108,18 +108,22 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
       nodes,
       steps: rotationSteps(plan, nodes),
       resume: `${coordinator()} ${this.action}`,
-      confirmation: { question: monitorWarning(plan, monitors) + questions[this.request.action] },
+      confirmation: { question: questions[this.request.action] },
     };
   }
 
   async rehearse(
     { record, stages }: RotationPlan,
-    { maintenance: { cluster }, reached, connected }: Observed,
+    { maintenance: { cluster }, reached, connected, monitors }: Observed,
   ): Promise<string[]> {
     this.rehearsed = await prepareStage({ context: this.context, cluster, reached, record }, stages[0]!);
     const showsClients = this.request.action !== 'rotate' && connected.length > 0;
     return [
       ...this.rehearsed.warnings,
+      ...rejectedMonitors({ record, stages }, monitors).map(
+        ({ label }) =>
+          `warning: the agents will reject ${label} until you export again and copy the files; silence the alert EtcdClusterUnreachable first`,
+      ),
       ...(showsClients ? [`connected clients: ${connected.join(', ')}`] : []),
     ];
   }
@@ -154,19 +158,6 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
       isIssuedBy(certificate, this.request.action === 'abort' ? known : signing);
     return stillValid(await readIssued(cluster.state), now).filter((each) => !isCurrent(each));
   }
-}
-
-/** Names the monitor certificates that the agents accept now, but will reject after the planned stages. */
-function monitorWarning({ record, stages }: RotationPlan, monitors: Observed['monitors']): string {
-  if (record.former.agent === undefined || stages.includes('overlapping')) return '';
-  const isDropped = (isOnPreviousCa: boolean) =>
-    stages.includes('issuing') || isOnPreviousCa !== stages.includes('aborting');
-  const names = monitors
-    .filter((each) => each.isAccepted && isDropped(each.isOnPreviousCa))
-    .map(({ label }) => label);
-  return names.length === 0
-    ? ''
-    : `${names.join(', ')} cannot scrape the agents until you run monitoring export again. `;
 }
 
 async function withWayBack(error: unknown, cluster: Cluster): Promise<unknown> {

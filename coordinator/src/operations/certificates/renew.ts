@@ -2,7 +2,7 @@
  * Implements `coordinator certs renew`. Private keys are reused, and etcd picks up the renewed certificates for new
  * connections. If a node is unreachable, renewal continues on the other nodes.
  */
-import { classifyExpiry, coversHost, isDueForRenewal, readCertificate } from '@etcd-agent/pki';
+import { classifyExpiry, isDueForRenewal, readCertificate } from '@etcd-agent/pki';
 import type { CommandContext } from '../../base/context.js';
 import type { FailedAgent } from '../../cluster/core/ask-agents.js';
 import { askAgents, ignoreRemovedNodeFailures } from '../../cluster/core/ask-agents.js';
@@ -15,7 +15,7 @@ import { readAdoptedPki } from '../../store/ca/adopted.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { CertificateRow } from '../../store/ca/certificate-row.js';
 import { rowOf } from '../../store/ca/certificate-row.js';
-import { hasMonitors } from '../../store/ca/monitor.js';
+import { hasMonitors, nodesWithoutServerName } from '../../store/ca/monitor.js';
 import { syncOwnCas } from '../../store/ca/own-ca.js';
 import type { AuthorityName } from '../../store/ca/plan/renewal.js';
 import { planRenewal } from '../../store/ca/plan/renewal.js';
@@ -104,10 +104,7 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
       link.call('node.observe', { etcd: 'leave' }),
     );
     const adopted = await readAdoptedPki(state);
-    // Only scrapers check the address in an agent's certificate.
-    const moved = (await hasMonitors(state))
-      ? reached.links.filter(({ certificate, nodeAddress }) => !coversHost(certificate, nodeAddress.address))
-      : [];
+    const unnamed = (await hasMonitors(state)) ? nodesWithoutServerName(reached.links) : [];
     const older = answered.filter(({ value }) => !supportsKeyPinning(value.certificates));
     return {
       ...own,
@@ -119,7 +116,7 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
       replaced,
       nodes: answered.map(({ nodeAddress, value }) => ({
         ...nodeCertificateFacts(nodeAddress.name, value.certificates, adopted),
-        lacksAddress: moved.some((link) => link.nodeAddress.name === nodeAddress.name),
+        lacksServerName: unnamed.includes(nodeAddress.name),
       })),
       isBootstrapped: record?.completedAt !== undefined,
       unready: [...silent, ...older].map(({ nodeAddress }) => nodeAddress.name),

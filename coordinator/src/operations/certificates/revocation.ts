@@ -77,8 +77,7 @@ export async function enforceRevocations(
     (link) => !failures.some(({ nodeAddress }) => nodeAddress === link.nodeAddress),
   );
   const { silent } = await askAgents({ links: updated, failures }, async (link) => {
-    const { pendingRestart } = await link.call('node.observe', { etcd: 'leave' });
-    if (pendingRestart?.settings.includes('ETCD_CLIENT_CRL_FILE') === true)
+    if (await runsWithoutLists(link))
       throw new Failure({
         exit: 'degraded',
         what: 'etcd started without a revocation list and needs a restart',
@@ -86,6 +85,12 @@ export async function enforceRevocations(
       });
   });
   return silent;
+}
+
+/** Returns true if the agent has revocation lists that etcd will load only at its next start. */
+export async function runsWithoutLists(link: NodeLink): Promise<boolean> {
+  const { pendingRestart } = await link.call('node.observe', { etcd: 'leave' });
+  return pendingRestart?.settings.includes('ETCD_CLIENT_CRL_FILE') === true;
 }
 
 function lacksAny(lists: Revocations | null, revoked: Revocations): boolean {

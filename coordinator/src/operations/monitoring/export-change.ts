@@ -7,7 +7,12 @@ import { agentLevels } from '../../cluster/core/agent-level.js';
 import { requireBootstrappedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
 import { openCluster } from '../../cluster/core/open-cluster.js';
 import { requireAgents } from '../../cluster/core/plan/require-agents.js';
-import { defaultMonitorName, issueMonitor, monitorAuthority } from '../../store/ca/monitor.js';
+import {
+  defaultMonitorName,
+  issueMonitor,
+  monitorAuthority,
+  nodesWithoutServerName,
+} from '../../store/ca/monitor.js';
 import type { Change, Scope, Steps } from '../runner/change.js';
 import {
   type ExistingFile,
@@ -87,8 +92,10 @@ async function observe(scope: Scope, stateDir: string, typed: string, given: Exp
     });
   }
   const monitor = await readMonitorFiles(state, directory, name);
-  const levels = await agentLevels(await scope.agents(cluster, nodes));
-  return { directory, cluster, nodes, previous, options, name, existing, files, monitor, levels };
+  const reached = await scope.agents(cluster, nodes);
+  const levels = await agentLevels(reached);
+  const unnamed = nodesWithoutServerName(reached.links);
+  return { directory, cluster, nodes, previous, options, name, existing, files, monitor, levels, unnamed };
 }
 
 async function write(
@@ -107,7 +114,7 @@ async function write(
   });
   if (monitor.isUsable) return { certificate: monitor.certificate!.text, movedAside: [] };
   return operation.step('issue the certificate', async () => {
-    const issued = await issueMonitor(state, topology.name, name, new Date());
+    const issued = await issueMonitor(state, topology.name, { name, directory }, new Date());
     const movedAside = await replaceMonitorFiles(directory, monitor, issued, operation.id);
     return { certificate: issued.certificate, movedAside };
   });

@@ -26,6 +26,14 @@ it('keeps special characters in a path as text', () => {
   );
 });
 
+it("names the manual's section in every alert, for readers who cannot open the link", () => {
+  const files = generatedFiles({ cluster: 'prod', nodes: [], authority: '' });
+  const { rules } = parse(files.get('rules.yml')!).groups[0];
+  expect(rules.length).toBeGreaterThan(0);
+  for (const { alert, annotations } of rules)
+    expect(annotations.description).toContain(`${alert} in alerts.md`);
+});
+
 it('fills the dashboard grid without gaps or overlaps', () => {
   const cells = dashboard().panels.flatMap(({ gridPos: { x, y, w, h } }) =>
     Array.from({ length: w * h }, (_, index) => (y + Math.floor(index / w)) * 24 + x + (index % w)),

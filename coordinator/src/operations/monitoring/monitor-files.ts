@@ -13,12 +13,17 @@ export async function readMonitorFiles(state: StateDir, directory: string, name:
   const now = new Date();
   const certificate = await readExisting(directory, fileNames.certificate);
   const key = await readExisting(directory, fileNames.key);
-  const recorded = (await readMonitors(state, now)).find((each) => each.certificate === certificate?.text);
+  const all = await readMonitors(state, now);
+  const recorded = all.find((each) => each.certificate === certificate?.text);
   const isPair = recorded !== undefined && key !== undefined && matches(recorded.certificate, key.text);
   return {
     certificate,
     key,
     recorded,
+    /** The holder's latest certificate, if it is valid and not in this directory. */
+    elsewhere: all.find(
+      (each) => each.name === name && each.isAccepted && !each.isReplaced && each !== recorded,
+    ),
     isUsable: isPair && recorded.name === name && (await isMonitorUsable(state, recorded.certificate, now)),
     /** The files that this state directory did not issue. */
     foreign: [

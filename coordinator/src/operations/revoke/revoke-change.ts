@@ -12,7 +12,7 @@ import { readIssued } from '../../store/ca/issued.js';
 import { addRevocations, clusterSerials, readLedger } from '../../store/ca/ledger.js';
 import { readMonitors } from '../../store/ca/monitor.js';
 import type { StateDir } from '../../store/state/state-dir.js';
-import { enforceRevocations, syncRevocations } from '../certificates/revocation.js';
+import { enforceRevocations, runsWithoutLists, syncRevocations } from '../certificates/revocation.js';
 import { signedListsObstacle } from '../certificates/signed-lists.js';
 import type { Change, Scope } from '../runner/change.js';
 import { planRevoke, type RevokeFacts, type RevokePlan, type RevokeTarget } from './plan/plan-revoke.js';
@@ -23,11 +23,17 @@ interface Observed extends RevokeFacts {
   readonly reached: Reached;
 }
 
-/** Builds the `certs revoke` operation, which returns any members that still accept the revoked certificates. */
+interface Revoked {
+  /** The members that still accept the revoked certificates. */
+  readonly missed: readonly FailedAgent[];
+  /** For a monitor certificate: the members that have a pending restart because they started without lists. */
+  readonly pending: readonly string[];
+}
+
 export function revokeChange(
   { stateDir }: CommandContext,
   target: RevokeTarget,
-): Change<Observed, RevokePlan, readonly FailedAgent[]> {
+): Change<Observed, RevokePlan, Revoked> {
   const which = target.kind === 'operator' ? '--operator' : shellWord(target.which);
   return {
     action: 'certs revoke',
@@ -57,9 +63,16 @@ export function revokeChange(
       const missed = await operation.step('update the revocation lists', () =>
         (isMonitor ? syncRevocations : enforceRevocations)(state, reached.links),
       );
-      return [...reached.failures, ...missed];
+      const { answered } = await askAgents(
+        reached,
+        async (link) => isMonitor === true && runsWithoutLists(link),
+      );
+      return {
+        missed: [...reached.failures, ...missed],
+        pending: answered.filter(({ value }) => value).map(({ nodeAddress }) => nodeAddress.name),
+      };
     },
-    audit: (missed) => ({ after: { missed: missed.map(({ nodeAddress }) => nodeAddress.name) } }),
+    audit: ({ missed }) => ({ after: { missed: missed.map(({ nodeAddress }) => nodeAddress.name) } }),
   };
 }
 

@@ -275,7 +275,7 @@ describe('a request that asks for more than its node may have', () => {
     );
     expect(namesOf(issued)).toEqual({
       subject: ['CN=n0'],
-      names: ['IP Address:10.0.0.10', 'URI:etcd-agent://c1/agent/n0'],
+      names: ['DNS:etcd-agent.invalid', 'IP Address:10.0.0.10', 'URI:etcd-agent://c1/agent/n0'],
       ca: false,
       key: publicKey,
     });

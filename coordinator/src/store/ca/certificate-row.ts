@@ -11,8 +11,8 @@ export interface CertificateRow {
   readonly isOwn?: true;
   /** Set for a client certificate that was issued to an application. */
   readonly isClient?: true;
-  /** For a monitor certificate: the name of its holder. */
-  readonly monitor?: string;
+  /** For a monitor certificate: the subcommand that replaces it. */
+  readonly exportedBy?: string;
   /** Set for a client certificate that no longer chains to a trusted CA. */
   readonly isUntrusted?: true;
   /** The serial number of a client certificate that has been superseded by a renewal but may still be deployed. */

@@ -5,6 +5,7 @@ import { isLoopback } from '../topology/addresses.js';
 import type { NodeAddress } from '../topology/node-addresses.js';
 import type { PkiSettings } from '../topology/pki-settings.js';
 import { defaultHostKinds } from '../topology/schema.js';
+import { agentServerName } from './plan/server-name.js';
 import { type ExternalSigningRequest, signExternally } from './sign-externally.js';
 import type { SigningAuthority } from './signing-authority.js';
 
@@ -24,7 +25,8 @@ export function issueIdentity(
   now: Date,
 ): Promise<string> {
   const uris = [identityUri({ cluster, role: 'agent', name })];
-  return issueLink({ authority, publicKey, now, CN: name, hosts: [address], uris, usages: linkUsages });
+  const hosts = [address, agentServerName];
+  return issueLink({ authority, publicKey, now, CN: name, hosts, uris, usages: linkUsages });
 }
 
 /** Issues the certificate that identifies the coordinator to the agents. */

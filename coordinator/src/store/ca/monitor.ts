@@ -3,6 +3,7 @@
  * are never stored. A revoked serial number goes into the client revocation list, which every agent already receives.
  */
 import {
+  coversHost,
   generateKey,
   isDueForRenewal,
   isIssuedBy,
@@ -14,11 +15,14 @@ import {
 } from '@etcd-agent/pki';
 import { nameSchema, pemSchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
+import { shellWord } from '../../base/advice/shell-word.js';
 import type { StateDir } from '../state/state-dir.js';
+import type { NodeAddress } from '../topology/node-addresses.js';
 import { linkKey, publicKeyOf } from './authority.js';
 import { type CertificateRow, clientNode, rowOf } from './certificate-row.js';
 import { issueMonitorIdentity } from './issue.js';
 import { readLedger } from './ledger.js';
+import { agentServerName } from './plan/server-name.js';
 import { readAuthority } from './signing-authority.js';
 
 export const defaultMonitorName = 'prometheus';
@@ -28,9 +32,20 @@ const file = ['ca', 'monitors.json'] as const;
 /** Oldest first. */
 const recordSchema = z.strictObject({
   certificates: z.array(
-    z.strictObject({ name: nameSchema, certificate: pemSchema, issuedAt: z.iso.datetime() }),
+    z.strictObject({
+      name: nameSchema,
+      certificate: pemSchema,
+      issuedAt: z.iso.datetime(),
+      directory: z.string().optional(),
+    }),
   ),
 });
+
+export interface MonitorHolder {
+  readonly name: string;
+  /** The directory to which the certificate was exported. */
+  readonly directory?: string | undefined;
+}
 
 export interface MonitorCredentials {
   readonly certificate: string;
@@ -45,12 +60,15 @@ export interface MonitorCredentials {
 export async function issueMonitor(
   state: StateDir,
   cluster: string,
-  name: string,
+  { name, directory }: MonitorHolder,
   now: Date,
 ): Promise<MonitorCredentials> {
   const [authority, key] = await Promise.all([readAuthority(state, 'agent', now), generateKey(linkKey)]);
   const certificate = await issueMonitorIdentity(authority, cluster, name, await publicKeyOf(key), now);
-  const certificates = [...(await readRecord(state)), { name, certificate, issuedAt: now.toISOString() }];
+  const certificates = [
+    ...(await readRecord(state)),
+    { name, certificate, issuedAt: now.toISOString(), directory },
+  ];
   await state.writeJson({ certificates }, ...file);
   const { serial, notAfter } = readCertificate(certificate);
   return { certificate, key, authority: authority.trusted, serial, notAfter };
@@ -100,7 +118,7 @@ export async function readMonitors(state: StateDir, now: Date) {
 export async function monitorRows(state: StateDir, now: Date): Promise<CertificateRow[]> {
   return (await readMonitors(state, now)).flatMap((each): CertificateRow[] => {
     if (each.isRevoked) return [];
-    const row = { ...rowOf(clientNode, each.label, each.certificate), monitor: each.name };
+    const row = { ...rowOf(clientNode, each.label, each.certificate), exportedBy: exportCommand(each) };
     if (!each.isReplaced) return [each.isTrusted ? row : { ...row, isUntrusted: true }];
     return each.isAccepted ? [{ ...row, name: `${each.label} (replaced)`, replacedSerial: each.serial }] : [];
   });
@@ -118,8 +136,17 @@ export async function hasMonitors(state: StateDir): Promise<boolean> {
 }
 
 /** Returns the subcommand that gives a holder a new certificate. */
-export function exportCommand(name: string): string {
-  return `monitoring export DIR${name === defaultMonitorName ? '' : ` --name ${name}`}`;
+export function exportCommand({ name, directory = 'DIR' }: MonitorHolder): string {
+  return `monitoring export ${shellWord(directory)}${name === defaultMonitorName ? '' : ` --name ${name}`}`;
+}
+
+/** Returns the nodes that Prometheus cannot verify, because an earlier release issued their agent certificates. */
+export function nodesWithoutServerName(
+  links: readonly { readonly certificate: string; readonly nodeAddress: NodeAddress }[],
+): string[] {
+  return links
+    .filter(({ certificate }) => !coversHost(certificate, agentServerName))
+    .map(({ nodeAddress }) => nodeAddress.name);
 }
 
 async function readRecord(state: StateDir) {

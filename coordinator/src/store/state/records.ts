@@ -166,6 +166,8 @@ export const rotationRecordSchema = z.strictObject({
     .optional(),
   /** Set if one of the CAs being replaced has a compromised key. */
   stolen: z.literal(true).optional(),
+  /** Set if the rotation waits for `--finish` only so that monitor certificates can be replaced. */
+  monitored: z.literal(true).optional(),
   /** Progress flags that version 2 of the state format used instead of `stage`. They still appear in `status -o json`. */
   exchanged: z.literal(true).optional(),
   finishing: z.literal(true).optional(),

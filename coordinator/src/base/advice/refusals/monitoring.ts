@@ -1,5 +1,5 @@
-/** Advice for errors of `monitoring export`. */
-import { sameCommand, sameCommandWith } from '../coordinator.js';
+/** Advice for errors that concern monitoring. */
+import { coordinator, sameCommand, sameCommandWith } from '../coordinator.js';
 import { shellWord } from '../shell-word.js';
 
 export const monitoringRefusals = {
@@ -10,5 +10,10 @@ export const monitoringRefusals = {
   exportElsewhere: ({ dir, path }: { readonly dir: string; readonly path: string }) => ({
     cause: 'each cluster needs a directory of its own',
     next: sameCommandWith(dir, path),
+  }),
+  monitorOnPreviousCa: ({ label, exportedBy }: { readonly label: string; readonly exportedBy: string }) => ({
+    cause:
+      'its scrapes would fail; export again and copy the files to the Prometheus host, or revoke it if it is unused',
+    next: `${coordinator()} ${exportedBy}\nor: ${coordinator()} certs revoke ${label}`,
   }),
 };

@@ -34,6 +34,15 @@ export interface RotationFacts {
   /** The CAs whose rotation can be rolled back because the previous CA key is still stored. */
   readonly restorable: readonly string[];
   readonly authorities: Readonly<Record<AuthorityName, CurrentAuthority>>;
+  /** The latest monitor certificate of each holder, if the agents accept it. */
+  readonly monitors: readonly Monitor[];
+}
+
+interface Monitor {
+  readonly label: string;
+  readonly isOnPreviousCa: boolean;
+  /** The subcommand that replaces the certificate. */
+  readonly exportedBy: string;
 }
 
 export interface RotationPlan {
@@ -56,6 +65,12 @@ export function planRotation(request: RotationRequest, facts: RotationFacts): Ro
   }
   if (isAnother || request.action !== nextAction(record))
     throw refused(`the rotation of the CAs ${names.join(', ')} is unfinished (stage: ${stage})`, advice);
+  const behind = facts.monitors.find(({ isOnPreviousCa }) => isOnPreviousCa);
+  if (stage === 'overlapping' && behind !== undefined)
+    throw refused(
+      `${behind.label} still has a certificate from the previous agent CA`,
+      refusals.monitorOnPreviousCa(behind),
+    );
   return { record, stages: stagesFrom(record, stage === 'overlapping' ? 'finishing' : stage) };
 }
 
@@ -78,6 +93,14 @@ export function restartsMembers(record: RotationRecord, stage: RotationStage): b
   );
 }
 
+/** Returns the monitor certificates that the agents accept now, but will reject after the planned stages. */
+export function rejectedMonitors({ record, stages }: RotationPlan, monitors: readonly Monitor[]): Monitor[] {
+  if (record.former.agent === undefined || stages.includes('overlapping')) return [];
+  return monitors.filter(
+    ({ isOnPreviousCa }) => stages.includes('issuing') || isOnPreviousCa !== stages.includes('aborting'),
+  );
+}
+
 /** Returns a one-sentence description of each planned rotation stage. */
 export function rotationSteps({ record, stages }: RotationPlan, nodes: readonly string[]): string[] {
   const [names, all] = [authoritiesOf(record).join(', '), nodes.join(', ')];
@@ -97,7 +120,7 @@ export function rotationSteps({ record, stages }: RotationPlan, nodes: readonly 
   return stages.map((stage) => sentences[stage]);
 }
 
-function begin(request: RotationRequest, { authorities, startedAt }: RotationFacts): RotationPlan {
+function begin(request: RotationRequest, { authorities, startedAt, monitors }: RotationFacts): RotationPlan {
   if (request.action !== 'rotate') throw refused('no CA rotation is in progress', refusals.noRotation());
   const requested =
     request.authorities.length > 0 ? request.authorities : (['etcd', 'peer', 'agent'] as const);
@@ -106,6 +129,7 @@ function begin(request: RotationRequest, { authorities, startedAt }: RotationFac
     startedAt,
     former: Object.fromEntries(names.map((name) => [name, authorities[name].keyId])),
     stolen: request.stolen || undefined,
+    monitored: (monitors.length > 0 && names.includes('agent') && !names.includes('etcd')) || undefined,
   };
   // When a compromised CA is replaced, the cross-signed chain is not tested against the running members. Rely on that
   // chain only if the coordinator generates both the old and the new CA. If either is user-supplied, start with the

@@ -63,7 +63,7 @@ const rows: readonly (readonly Panel[])[] = [
       '{{node}}': `min by (node) (${agent('host_filesystem_available_bytes')} / ${agent('host_filesystem_size_bytes')})`,
     }),
     graph('Available memory', 'bytes', { '{{node}}': agent('host_memory_available_bytes') }),
-    graph('Load per CPU', 'none', { '{{node}}': `${agent('host_load1')} / ${agent('host_cpus')}` }),
+    graph('Load per CPU', 'none', { '{{node}}': agent('host_load_per_cpu') }),
   ],
 ];
 

@@ -19,6 +19,8 @@ export function ruleFile(cluster: string, docsUrl = installedDocs) {
     labels: { severity: alert.severity },
     annotations: {
       summary: `etcd cluster {{ $labels.etcd_cluster }}: ${alert.summary}`,
+      // The link to the installed copy opens only on the coordinator host.
+      description: `For what to do, see the section ${alert.name} in alerts.md of the etcd-coordinator manual.`,
       runbook_url: `${docsUrl}#${alert.name.toLowerCase()}`,
     },
   }));

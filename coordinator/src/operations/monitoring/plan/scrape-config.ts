@@ -1,4 +1,5 @@
 /** Generates the Prometheus configuration and the target list for one cluster. */
+import { agentServerName } from '../../../store/ca/plan/server-name.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 
 export const fileNames = {
@@ -50,6 +51,7 @@ export function scrapeConfig(cluster: string, hostDirectory: string | undefined)
       ca_file: at(fileNames.ca),
       cert_file: at(fileNames.certificate),
       key_file: at(fileNames.key),
+      server_name: agentServerName,
     },
     file_sd_configs: [{ files: [at(fileNames.targets)] }],
   });

@@ -36,8 +36,8 @@ export interface NodeFacts {
   readonly agent: CertificateLifetime | undefined;
   readonly etcd: PresentedCertificate | undefined;
   readonly peer: PresentedCertificate | undefined;
-  /** True if Prometheus would reject the agent's certificate, because the node's address has changed. */
-  readonly lacksAddress?: boolean;
+  /** True if Prometheus would reject the agent's certificate, because an earlier release issued it. */
+  readonly lacksServerName?: boolean;
   /** The agent's own etcd client certificate. */
   readonly client?: CertificateLifetime | undefined;
   /** The CAs installed on the node. Older agents do not report them. */
@@ -89,7 +89,7 @@ export function planRenewal(
     previous.some((sha256) => !names.some((name) => authorities[name].known.includes(sha256)));
   const agents = nodes.filter(
     (node) =>
-      isWanted(node.agent) || node.lacksAddress === true || trustsDropped(node) || isBehind(node, 'agent'),
+      isWanted(node.agent) || node.lacksServerName === true || trustsDropped(node) || isBehind(node, 'agent'),
   );
   const members = nodes.filter(
     (node) =>

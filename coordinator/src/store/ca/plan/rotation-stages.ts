@@ -4,14 +4,14 @@
  * - trusting: members restart to trust the new CAs as well. Skipped if the previous CAs cross-sign the new ones.
  * - issuing: the new CAs become active and issue certificates to every node.
  * - restarting: members restart to trust both the previous and the new CAs.
- * - overlapping: the rotation waits for `--finish` while applications get new certificates.
+ * - overlapping: the rotation waits for `--finish` while applications and Prometheus get new certificates.
  * - dropping: members restart to trust only the new CAs.
  * - finishing: the previous CAs and the cross-certificates are deleted.
  * - aborting: the previous CAs become active again, and the new ones are deleted.
  *
- * The normal sequence is trusting → issuing → restarting → overlapping → finishing. If the etcd CA is not being
- * rotated, or if a CA key is compromised, the sequence is trusting → issuing → dropping → finishing. A rotation can be
- * aborted in the issuing, restarting or overlapping stage, unless a key is compromised.
+ * The normal sequence is trusting → issuing → restarting → overlapping → finishing. If a CA key is compromised, or if
+ * neither applications nor Prometheus depend on the rotated CAs, it is trusting → issuing → dropping → finishing. A
+ * rotation can be aborted in the issuing, restarting or overlapping stage, unless a key is compromised.
  */
 import type { RotationRecord } from '../../state/records.js';
 import type { AuthorityName } from './renewal.js';
@@ -25,17 +25,19 @@ export function stageOf({ stage, stolen, exchanged, finishing }: RotationRecord)
   return stolen ? 'dropping' : 'issuing';
 }
 
-export function atStage({ startedAt, former, stolen }: RotationRecord, stage: RotationStage): RotationRecord {
-  const isFinishing = stage === 'finishing' && hasOverlap({ former, stolen });
+export function atStage(record: RotationRecord, stage: RotationStage): RotationRecord {
+  const { startedAt, former, stolen, monitored } = record;
+  const isFinishing = stage === 'finishing' && hasOverlap(record);
   const exchanged = stage === 'overlapping' || isFinishing || undefined;
-  return { startedAt, former, stolen, stage, exchanged, finishing: isFinishing || undefined };
+  return { startedAt, former, stolen, monitored, stage, exchanged, finishing: isFinishing || undefined };
 }
 
 /** Returns `stage` and the stages that follow it automatically. */
 export function stagesFrom(record: RotationRecord, stage: RotationStage): RotationStage[] {
+  const isAgentOnly = authoritiesOf(record).every((name) => name === 'agent');
   const successors: Partial<Record<RotationStage, RotationStage>> = {
     trusting: 'issuing',
-    issuing: hasOverlap(record) ? 'restarting' : 'dropping',
+    issuing: hasOverlap(record) ? (isAgentOnly ? 'overlapping' : 'restarting') : 'dropping',
     restarting: 'overlapping',
     dropping: 'finishing',
   };
@@ -43,8 +45,8 @@ export function stagesFrom(record: RotationRecord, stage: RotationStage): Rotati
   return [stage, ...(next === undefined ? [] : stagesFrom(record, next))];
 }
 
-function hasOverlap({ former, stolen }: Pick<RotationRecord, 'former' | 'stolen'>): boolean {
-  return former.etcd !== undefined && stolen !== true;
+function hasOverlap({ former, stolen, monitored }: RotationRecord): boolean {
+  return (former.etcd !== undefined || monitored === true) && stolen !== true;
 }
 
 export function authoritiesOf({ former }: RotationRecord): AuthorityName[] {
