@@ -1,5 +1,5 @@
 /** Real agents serve metrics to a monitor certificate, which opens nothing else and can be revoked and rotated. */
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statfsSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statfsSync } from 'node:fs';
 import { Agent, get } from 'node:https';
 import { totalmem } from 'node:os';
 import { join } from 'node:path';
@@ -234,8 +234,19 @@ test.runIf(thorough && hasRelease('9bfa68d'))(
     await other.prepare();
     expectEnd(await runProgram(release.coordinator, ['--state', other.stateDir, 'bootstrap', '--yes']), 0);
     await node.endAgent();
+    // That release started etcd without revocation lists if it had no CA key to sign them.
+    await node.killEtcd();
+    for (const dir of [node.stateDir, node.confDir])
+      for (const name of readdirSync(dir, { recursive: true, encoding: 'utf8' }))
+        if (name.endsWith('.crl')) rmSync(join(dir, name));
     node.agentProgram = current;
     await node.startAgent();
+    await waitFor(
+      'etcd to start',
+      async () => (await other.coordinator(['health'])).code === 0,
+      patienceMs,
+      500,
+    );
 
     const issued = await issue('prometheus', other);
     expectEnd(issued.exported, 0, 'certs renew --due');

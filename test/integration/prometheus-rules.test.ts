@@ -5,6 +5,7 @@ import { monitoringFiles } from '@etcd-agent/coordinator';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { workspace } from '../support/index.js';
+import { sampled } from '../support/thorough.js';
 import { type AlertScenario, outages, plannedWork, warnings } from '../worlds/prometheus/alert-scenarios.js';
 import { prometheusUnavailable, promtool } from '../worlds/prometheus/programs.js';
 import { ruleTest } from '../worlds/prometheus/rule-test.js';
@@ -45,7 +46,11 @@ else {
   });
 
   test('a healthy cluster in the same Prometheus neither hides nor repeats an alert', async () => {
-    for (const scenario of outages.filter(({ minutes }) => minutes <= 15)) await evaluate(scenario, 'prod-2');
+    for (const scenario of sampled(
+      outages.filter(({ minutes }) => minutes <= 15),
+      3,
+    ))
+      await evaluate(scenario, 'prod-2');
   });
 
   test('one configuration includes several clusters, whatever their names', async () => {
