@@ -17,6 +17,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { cache, root } from '../scripts/setup/paths.mjs';
+import { expectServedPage } from '../test/support/served-page.ts';
 import { buildPackages } from './build.mjs';
 import { lint, linters } from './check.mjs';
 import { packages } from './packages.mjs';
@@ -70,7 +71,7 @@ describe('built twice', { timeout: 180_000 }, () => {
     }
   });
 
-  test('the coordinator’s packages contain the page and the license of Preact', ({ skip }) => {
+  test('the coordinator’s packages contain the page and the license of Preact', async ({ skip }) => {
     skip(unable !== undefined, String(unable));
     const [rpm, deb] = names.slice(2).map((name) => join(work, 'here', name));
     const unpacked = join(work, 'unpacked');
@@ -80,6 +81,10 @@ describe('built twice', { timeout: 180_000 }, () => {
         expect(String(listing)).toContain(`/bundle/${name}\n`);
     const copyright = readFileSync(join(unpacked, 'usr/share/doc/etcd-coordinator/copyright'), 'utf8');
     expect(copyright).toContain('License: MIT (preact)');
+    // The launcher's last line, with this Node.js because the package has only a stand-in.
+    const launcher = readFileSync(join(unpacked, 'usr/bin/etcd-coordinator'), 'utf8');
+    const [, flags, main] = /^exec \S+ (.*) (\S+) "\$@"$/m.exec(launcher.trimEnd().split('\n').at(-1));
+    await expectServedPage(process.execPath, [...flags.split(' '), join(unpacked, main)]);
   });
 
   test('what the linters find is waived with its reason', async ({ skip }) => {

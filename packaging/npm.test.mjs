@@ -1,10 +1,11 @@
 /** What `npm install -g` makes of a tarball and of a git address: programs that run. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, relative } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { root } from '../scripts/setup/paths.mjs';
+import { expectServedPage } from '../test/support/served-page.ts';
 import { packNpm } from './npm.mjs';
 
 let work;
@@ -49,9 +50,7 @@ describe('npm install -g', { timeout: 300_000 }, () => {
   test('of the tarball gives the commands', async () => {
     expectPrograms(installed('tarball', await packNpm(work)));
     const files = join(work, 'tarball/lib/node_modules/etcd-agent/npm');
-    expect(readdirSync(join(files, 'coordinator/bundle'))).toEqual(
-      expect.arrayContaining(['index.html', 'page.js', 'page.css', 'icon.svg']),
-    );
+    await expectServedPage(join(work, 'tarball/bin/coordinator'));
     expect(readFileSync(join(files, 'LICENCES.txt'), 'utf8')).toMatch(/^preact \S+ \(MIT\)$/m);
   });
 

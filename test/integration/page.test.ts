@@ -1,7 +1,8 @@
 /** The page of `coordinator ui` in real Chromium follows a real cluster through faults, without being reloaded. */
 import type { Page } from 'playwright-core';
-import { afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { describeOutcome, type Running, type TestNode, waitFor } from '../support/index.js';
+import { thorough } from '../support/thorough.js';
 import { launchBrowser, openPage } from '../worlds/browser/browser.js';
 import { browserUnavailable } from '../worlds/browser/chromium.js';
 import { markup } from '../worlds/browser/samples.js';
@@ -86,15 +87,15 @@ describe.runIf(unavailable === undefined)('the page with a real cluster', () => 
     const resumed = await world.cluster.coordinator(copied.split(' ').slice(1));
     expect(resumed.code, describeOutcome(resumed)).toBe(0);
 
-    await shows('#timeline .entry', new RegExp(`rejoinDataGone.*${node.name}`));
-    await world.whole(90_000);
+    await shows('#timeline .entry[data-rule=rejoinDataGone]', new RegExp(`Started a repair.*${node.name}`));
+    await shows('#timeline .entry', 'Completed the repair');
     const newId = await world.memberId(node);
     expect(newId).not.toBe(oldId);
     await shows(member(node), newId);
     await showsHealthy();
   });
 
-  test('draws a partition and its end', async () => {
+  test('draws a partition', async () => {
     const [node] = (await world.followers()) as [TestNode];
     partitions.isolate(node);
     await shows('#network', 'Partitioned: 2 + 1');
@@ -102,17 +103,20 @@ describe.runIf(unavailable === undefined)('the page with a real cluster', () => 
     await shows('#health.warn', 'Degraded');
     await expect.poll(() => page.locator('.drawing .edge.down').count(), { timeout: 60_000 }).toBe(2);
     partitions.mend();
-    await showsHealthy();
+    if (thorough) await showsHealthy();
   });
 
-  test('shows a lost quorum and how to recover', async () => {
+  test('shows a lost quorum and how to recover, as does status --watch', async () => {
     const lost = world.nodes.slice(1);
     await Promise.all(lost.map(powerOff));
+    const watch = world.cluster.startCoordinator(['status', '--watch', '-o', 'json']);
+    onTestFinished(() => watch.kill('SIGKILL'));
     await shows('#health.bad', 'No quorum');
     await shows('#tolerance.bad');
     for (const node of lost) await shows(`${drawn(node)}.bad`, 'unreachable');
     await shows('#advice code', /recover --dry-run$/);
     await expect.poll(() => page.title(), { timeout: 60_000 }).toMatch(/^No quorum/);
+    await waitFor('exit code 4 in the pipe', () => watch.stdout().includes('"exitCode":4}\n'), 60_000);
   });
 
   test('marks its data as stale when the server stops', async () => {

@@ -73,15 +73,16 @@ function event(
   kind: TimelineEntry['kind'],
   title: string,
   text: string,
+  rule = 'resumeRepair',
 ): TimelineEntry {
-  return { id: `${on} ${seconds}`, at: ago(seconds), source: 'agent', nodes: [on], kind, title, text };
+  return { id: `${on} ${seconds}`, at: ago(seconds), source: 'agent', nodes: [on], kind, rule, title, text };
 }
 
 const history: readonly TimelineEntry[] = [
-  event(1_260, 'etcd2', 'done', 'snapshot', 'took and verified a snapshot at revision 48211907 (431 MiB)'),
-  { ...event(9_400, '', 'done', 'restart', 'by ann as root'), source: 'operator', nodes: names },
-  event(52_000, 'etcd3', 'done', 'defragment', 'defragmented the database from 1.4 GiB to 420 MiB'),
-  { ...event(260_000, '', 'done', 'bootstrap', 'by ann as root'), source: 'operator', nodes: names },
+  event(1_260, 'etcd2', 'done', 'Started etcd', 'etcd exited with code 1', 'startEtcd'),
+  { ...event(9_400, '', 'done', 'restart', 'by root'), source: 'operator', rule: null, nodes: names },
+  event(52_000, 'etcd3', 'done', 'Defragmented the database', 'from 1.4 GiB to 420 MiB', 'defragment'),
+  { ...event(260_000, '', 'done', 'bootstrap', 'by root'), source: 'operator', rule: null, nodes: names },
 ];
 
 const certificate = (on: string, name: string, daysLeft: number) =>
@@ -163,9 +164,16 @@ export const liveSamples = {
     ],
     links: links((_, to) => to === 'etcd3' && { state: 'partial', text: 'etcd down 9s' }),
     timeline: [
-      event(4, 'etcd3', 'done', 'resumeRepair', 'added the member as learner 1408afb048a27fe7'),
-      event(5, 'etcd3', 'done', 'resumeRepair', `removed member ${ids[2]}`),
-      event(7, 'etcd3', 'decided', 'rejoinDataGone', 'the data directory /var/lib/etcd is empty'),
+      event(4, 'etcd3', 'done', 'Added a new member', '2 of 2 voters healthy, 2 needed'),
+      event(5, 'etcd3', 'done', 'Removed the old member', '2 of 3 voters healthy without this member'),
+      event(
+        7,
+        'etcd3',
+        'done',
+        'Started a repair',
+        'the data directory /var/lib/etcd is empty',
+        'rejoinDataGone',
+      ),
       ...history,
     ],
   }),
@@ -180,7 +188,14 @@ export const liveSamples = {
     links: links((from, to) => [from, to].includes('etcd3') && down),
     partition: [['etcd1', 'etcd2'], ['etcd3']],
     timeline: [
-      event(40, 'etcd1', 'waiting', 'hostSilent', 'the agent and etcd on etcd3 are unreachable'),
+      event(
+        40,
+        'etcd1',
+        'waiting',
+        'A host is unreachable',
+        'the agent and etcd on etcd3 are unreachable',
+        'hostSilent',
+      ),
       ...history,
     ],
   }),
@@ -205,7 +220,10 @@ export const liveSamples = {
       silentNode(2),
     ],
     links: links((from) => (from === 'etcd1' ? down : { state: 'unknown', text: '' })),
-    timeline: [event(38, 'etcd1', 'waiting', 'quorumLost', quorumLost.text), ...history],
+    timeline: [
+      event(38, 'etcd1', 'waiting', 'The agent finds no quorum', quorumLost.text, 'quorumLost'),
+      ...history,
+    ],
   }),
   stale: {
     ...sample({ observedAt: ago(95) }),

@@ -88,7 +88,7 @@ export const samples = {
           inUseBytes: 1.4 * gibibyte,
           quotaBytes: 2 * gibibyte,
         },
-        activity: { kind: 'paused', text: 'by ann until 11:00 UTC: disk replacement' },
+        activity: { kind: 'paused', text: 'until 11:00 UTC: disk replacement' },
         pendingRestart: index === 0 ? 'certificates' : null,
       }),
     },
@@ -96,7 +96,7 @@ export const samples = {
       verdict: 'degraded',
       headline: 'degraded: 3 of 3 voters healthy, tolerates 1 more failure; active alarm: NOSPACE',
       alarms: [{ type: 'NOSPACE', node: 'etcd1' }],
-      problems: ['healing is paused by ann until 11:00 UTC: disk replacement'],
+      problems: ['healing is paused by root until 11:00 UTC: disk replacement'],
       advice: [
         { kind: 'next', text: 'for recovery steps: coordinator alarm list' },
         { kind: 'next', text: 'coordinator certs renew   # issues new certificates' },

@@ -1,6 +1,7 @@
 /** Converts the result of `status` to the document of the live views. This module has no side effects. */
 import { quorum } from '@etcd-agent/etcd';
 import { type HealStatus, needsPerson } from '@etcd-agent/protocol';
+import { runAgain } from '../../base/advice/retry.js';
 import { isPending, pendingText } from '../../cluster/core/plan/pending.js';
 import type { LiveActivity, LiveCluster, LiveLink, LiveNode, Verdict } from '../../cluster/live/document.js';
 import { linkState, partitionOf } from '../../cluster/live/network.js';
@@ -8,6 +9,8 @@ import { repairText } from '../../cluster/status/healing-text.js';
 import { cellText } from '../output/reachability.js';
 import { statusHeadline, statusProblems } from '../output/status.js';
 import type { StatusReport } from './report.js';
+
+const thenRunAgain = new RegExp(`[,;]\\s+then ${runAgain}$`, 'gm');
 
 export interface LiveFacts extends Pick<LiveCluster, 'observedAt' | 'runningCommand' | 'timeline'> {
   readonly quotas: ReadonlyMap<string, number | undefined>;
@@ -37,11 +40,7 @@ export function liveCluster(report: StatusReport, { quotas, ...live }: LiveFacts
     headline: statusHeadline(found),
     quorum: { ...found.quorum, needed: quorum(found.quorum.voters) },
     problems: statusProblems(found),
-    advice: notes.map((note) =>
-      note.startsWith('next: ')
-        ? { kind: 'next', text: note.slice('next: '.length).replaceAll('\n      ', '\n') }
-        : { kind: 'note', text: note },
-    ),
+    advice: adviceOf(notes, found.verdict as Verdict, live.runningCommand),
     nodes,
     links,
     partition: partitionOf(names, links),
@@ -63,6 +62,24 @@ export function liveCluster(report: StatusReport, { quotas, ...live }: LiveFacts
       standing,
     })),
   };
+}
+
+/**
+ * A running command stops members and leaves work half done on purpose. The steps that `status` suggests for that, such
+ * as starting etcd by hand, would interfere with it.
+ */
+export function adviceOf(
+  notes: readonly string[],
+  verdict: Verdict,
+  runningCommand: string | null,
+): LiveCluster['advice'] {
+  const isPlanned = runningCommand !== null && (verdict === 'ok' || verdict === 'degraded');
+  return notes.flatMap((note): LiveCluster['advice'] => {
+    if (!note.startsWith('next: ')) return [{ kind: 'note', text: note }];
+    const text = note.slice('next: '.length).replaceAll('\n      ', '\n');
+    // A live view has no command to repeat.
+    return isPlanned ? [] : [{ kind: 'next', text: text.replace(thenRunAgain, '') }];
+  });
 }
 
 function liveNodes({ facts, found }: StatusReport, quotas: LiveFacts['quotas']): LiveNode[] {
@@ -118,7 +135,11 @@ export function activityOf({ repair, pause, policy, next, waiting }: HealStatus,
     const forMs = Math.max(0, now.getTime() - Date.parse(startedAt));
     return { kind: 'repairing', rule, stage, forMs, text: repairText(repair, now) };
   }
-  if (pause !== null) return { kind: 'paused', text: `paused until ${pause.until}: ${pause.reason}` };
+  if (pause !== null)
+    return {
+      kind: 'paused',
+      text: `until ${pause.until.slice(0, 16).replace('T', ' ')} UTC: ${pause.reason}`,
+    };
   if (policy?.mode === 'watch') return { kind: 'watchOnly', text: 'reports faults without repairing them' };
   if (next !== null) return { kind: 'acting', text: next.why };
   if (waiting.length > 0)

@@ -62,3 +62,12 @@ test('a single failure is not reported, and a lasting one keeps the last data un
   await vi.advanceTimersByTimeAsync(liveLimits.intervalMs);
   expect(documents.at(-1)!.error).toBeNull();
 });
+
+test('init is not suggested for a cluster whose state directory has disappeared', async () => {
+  const { probe, documents, subscribe } = setUp();
+  subscribe();
+  const next = 'coordinator init -f cluster.yaml\ncoordinator state import FILE';
+  probe.observe.mockRejectedValue(new Failure({ exit: 'usage', what: 'gone', next }));
+  await vi.advanceTimersByTimeAsync(2 * liveLimits.intervalMs);
+  expect(documents.at(-1)!.error?.next).toEqual(['coordinator state import FILE']);
+});

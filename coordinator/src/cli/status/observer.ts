@@ -84,7 +84,10 @@ export class Observer {
       const next = error instanceof Failure ? error.parts.next : undefined;
       this.error = {
         what: error instanceof Error ? error.message : String(error),
-        next: next?.split('\n') ?? [],
+        // `init` creates new CAs, which is the wrong step for a cluster that was observed a moment ago.
+        next: (next?.split('\n') ?? []).filter(
+          (line) => this.last === undefined || !line.includes(' init -f '),
+        ),
       };
     }
   }

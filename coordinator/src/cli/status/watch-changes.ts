@@ -26,7 +26,7 @@ export function changePrinter(
     return printed !== before;
   };
   const newEntries = (timeline: readonly TimelineEntry[]) => {
-    const keyOf = ({ id, kind }: TimelineEntry) => `${id} ${kind}`;
+    const keyOf = ({ id, kind, nodes }: TimelineEntry) => `${id} ${kind} ${nodes.join()}`;
     const entries = timeline.filter((entry) => knownEntries?.has(keyOf(entry)) === false);
     knownEntries = new Set(timeline.map(keyOf));
     return entries.reverse();

@@ -43,7 +43,9 @@ export function watchFrame(
   const body: Line[] = [];
   if (cluster !== null) {
     const advice = fit(wrapped(plain(adviceLines(cluster))), Math.max(3, Math.ceil(free / 2)));
-    const nodes = fit(plain(nodeLines(cluster)));
+    const nodeTable = nodeLines(cluster);
+    // If the table does not fit, a row says more than the header.
+    const nodes = fit(plain(nodeTable.length < free ? nodeTable : nodeTable.slice(1)));
     const problems = fit(wrapped(plain(problemLines(cluster))));
     const upkeep = fit(plain(upkeepLines(cluster)));
     const events = fit(plain(cluster.timeline.slice(0, Math.max(0, free - 1)).map(timelineLine)));
@@ -71,10 +73,11 @@ export function adviceLines({ advice }: LiveCluster): string[] {
     .map(printable);
 }
 
-export function timelineLine({ at, nodes, source, kind, title, text }: TimelineEntry): string {
+export function timelineLine({ at, nodes, rule, kind, title, text }: TimelineEntry): string {
   const [who, what] =
-    source === 'operator' ? ['coordinator', `${title} ${nodes.join(',')}`.trim()] : [nodes.join(','), title];
-  return printable(`${at.replace(/\.\d+Z$/, 'Z')}  ${who}  ${kind}  ${what}: ${text}`);
+    rule === null ? ['coordinator', `${title} ${nodes.join(',')}`.trim()] : [nodes.join(','), title];
+  const outcome = kind === 'done' ? '' : ` (${kind})`;
+  return printable(`${at.replace(/\.\d+Z$/, 'Z')}  ${who}  ${what}${outcome}${text && `: ${text}`}`);
 }
 
 export function headLines(document: LiveDocument): Line[] {
@@ -102,7 +105,7 @@ function nodeLines({ nodes }: LiveCluster): string[] {
   const rows = nodes.map((node) => {
     const { name, member, isRemoved, activity } = node;
     const role = member === null ? (isRemoved ? 'removed' : '') : member.isLeader ? 'leader' : member.role;
-    const doing = ['repairing', 'waiting'].includes(activity.kind) ? `${activity.kind}: ` : '';
+    const doing = ['repairing', 'waiting', 'paused'].includes(activity.kind) ? `${activity.kind}: ` : '';
     return [name, role, member?.health ?? '', databaseText(node), doing + activity.text].map(printable);
   });
   return table(['NODE', 'ROLE', 'HEALTH', 'DB SIZE', 'AGENT'], rows).split('\n');
@@ -117,7 +120,7 @@ function databaseText({ database }: LiveNode): string {
 
 function problemLines({ runningCommand, partition, problems }: LiveCluster): string[] {
   return [
-    ...(runningCommand === null ? [] : [`running: ${runningCommand}`]),
+    ...(runningCommand === null ? [] : [`coordinator ${runningCommand} is running; let it finish`]),
     ...(partition.length === 0
       ? []
       : [`network partition: ${partition.map((group) => group.join(', ')).join(' | ')}`]),

@@ -4,7 +4,7 @@ import { parseAllDocuments } from 'yaml';
 import type { LiveCluster, LiveDocument } from '../../cluster/live/document.js';
 import { healStatusOf } from '../../testing/healing.js';
 import { liveSamples } from '../../testing/live-samples.js';
-import { activityOf } from './live-cluster.js';
+import { activityOf, adviceOf } from './live-cluster.js';
 import { clip, wrap } from './terminal-text.js';
 import { changePrinter } from './watch-changes.js';
 import { watchFrame } from './watch-frame.js';
@@ -65,6 +65,10 @@ describe('in a terminal', () => {
     expect(small).toContain(advice[0]!.text);
     expect(small).not.toContain(timeline[0]!.text);
     expect(frameText(repairing, 100, 24)).toContain(timeline[0]!.text);
+  });
+
+  test('a table that does not fit loses its header before its rows', () => {
+    expect(frameText(healthy, 80, 6).match(/^(etcd\d|NODE)/gm)).toEqual(['etcd1', 'etcd2', 'etcd3']);
   });
 
   test('stale data is marked in words and loses its color', () => {
@@ -143,6 +147,17 @@ describe('in a pipe', () => {
       ]);
     },
   );
+});
+
+test('no step is suggested while a command changes the cluster, unless the quorum is lost', () => {
+  const notes = ['etcd2 is down', 'next: on etcd2: systemctl start etcd; then run the same command again'];
+  const [note, step] = [
+    { kind: 'note', text: notes[0] },
+    { kind: 'next', text: 'on etcd2: systemctl start etcd' },
+  ];
+  expect(adviceOf(notes, 'degraded', null)).toEqual([note, step]);
+  expect(adviceOf(notes, 'degraded', 'restart')).toEqual([note]);
+  expect(adviceOf(notes, 'noQuorum', 'restart')).toEqual([note, step]);
 });
 
 test("an agent's activity says whether its wait needs an operator", () => {

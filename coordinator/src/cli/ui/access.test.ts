@@ -29,6 +29,10 @@ test('a link works once, and again only in the browser that used it', () => {
   expect(get(base, { cookie: `other=1; ${cookie}` })).toEqual({ kind: 'serve', file: 'index.html' });
 });
 
+test('a link fits on one line of a standard terminal, so that it is copied whole', () => {
+  expect(`http://127.0.0.1:65535${new Access().newLink()}`.length).toBeLessThan(80);
+});
+
 test('a new link replaces an unused one, expires, and leaves existing sessions valid', () => {
   const { clock, access, get, signIn } = setUp();
   const { base, cookie } = signIn();

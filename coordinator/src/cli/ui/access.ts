@@ -23,15 +23,15 @@ export class Access {
    * Browsers send a cookie to every port of a host. A random path keeps them from sending this one to other local
    * servers, and keeps two `ui` processes from overwriting each other's cookie.
    */
-  private readonly base = `/${randomBytes(12).toString('hex')}/`;
+  private readonly base = `/${randomBytes(8).toString('hex')}/`;
   private readonly session = randomBytes(32).toString('hex');
   private token: { readonly value: string; readonly expiresAtMs: number } | undefined;
 
   constructor(private readonly nowMs = Date.now) {}
 
-  /** Returns the path and query of a link that works once. It replaces any unused link. */
+  /** Returns the path and query of a link that works once. It replaces any unused link, and fits in 80 columns. */
   newLink(): string {
-    this.token = { value: randomBytes(24).toString('hex'), expiresAtMs: this.nowMs() + tokenLifeMs };
+    this.token = { value: randomBytes(16).toString('hex'), expiresAtMs: this.nowMs() + tokenLifeMs };
     return `${this.base}?token=${this.token.value}`;
   }
 

@@ -34,7 +34,10 @@ export interface LiveCluster {
   };
   /** The findings that `status` prints, one sentence each. A healthy cluster can have some, such as a pause. */
   readonly problems: readonly string[];
-  /** The advice of `status`, in order. `next` is a command or a manual step, and can span several lines. */
+  /**
+   * The advice of `status`, in order. `next` is a command or a manual step, and can span several lines. There are no
+   * steps while a command is changing a cluster that has quorum.
+   */
   readonly advice: readonly { readonly kind: 'next' | 'note'; readonly text: string }[];
   /** The coordinator command that is changing the cluster right now, such as `restart`. */
   readonly runningCommand: string | null;
@@ -128,12 +131,14 @@ export interface TimelineEntry {
   /** Unique, and stable between documents. */
   readonly id: string;
   readonly at: string;
-  /** An agent's event, or a command from the audit log. */
+  /** Who caused it. An operator's entry is a command from the audit log, or a request that an agent recorded. */
   readonly source: 'agent' | 'operator';
   readonly nodes: readonly string[];
-  /** The kind of an event, or the outcome of a command (`started` while it is unfinished). */
-  readonly kind: 'started' | 'decided' | 'done' | 'failed' | 'waiting' | 'operator' | 'refused';
-  /** The rule, such as `rejoinDataGone`, or the command, such as `restart`. */
+  /** `started` is a step or command that has no outcome yet. */
+  readonly kind: 'started' | 'done' | 'failed' | 'waiting' | 'refused';
+  /** The rule of an agent's event, such as `rejoinDataGone`. Null for a command. */
+  readonly rule: string | null;
+  /** What happened, such as `Added a new member`, or the command, such as `restart`. */
   readonly title: string;
   readonly text: string;
 }

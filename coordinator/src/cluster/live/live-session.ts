@@ -33,9 +33,9 @@ export class LiveSession implements Session {
     return { ...cluster, session: this };
   }
 
-  async recent<T>(key: string, read: () => Promise<T>): Promise<T> {
+  async recent<T>(key: string, read: () => Promise<T>, isUsable = (_: T) => true): Promise<T> {
     const result = this.results.get(key) ?? { value: await read(), atMs: performance.now() };
-    this.results.set(key, result);
+    if (isUsable(result.value as T)) this.results.set(key, result);
     return result.value as T;
   }
 
@@ -48,7 +48,9 @@ export class LiveSession implements Session {
       .filter(({ status }) => status !== undefined)
       .map(async ({ name, endpoint }) => {
         const read = async () => runningQuota(endpoint, await readAdminCredentials(state));
-        return [name, await this.recent(`quota ${endpoint}`, read)] as const;
+        // A member that is starting or stopping does not report its quota, so ask again next time.
+        const quota = await this.recent(`quota ${endpoint}`, read, (bytes) => bytes !== undefined);
+        return [name, quota] as const;
       });
     return new Map(await Promise.all(quotas));
   }

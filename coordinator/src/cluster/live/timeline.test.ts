@@ -14,13 +14,13 @@ const at = (second: number) => new Date(Date.UTC(2026, 0, 1, 0, 0, second)).toIS
 function agent(
   index: number,
   seconds: readonly number[],
-  { offsetMs = 0, certificate = 'a' } = {},
+  { offsetMs = 0, certificate = 'a', rule = 'r' } = {},
 ): NodeLink {
   const events = seconds.map((second, seq) => ({
     seq: seq + 1,
     at: at(second),
     kind: 'done',
-    rule: 'r',
+    rule,
     message: `${second}`,
   }));
   const call = async (_: string, { after, limit }: { after: number; limit: number }) => ({
@@ -63,6 +63,13 @@ test('the events of a reinstalled agent are read from the start, and a renewal d
   expect(texts(timeline)).toEqual(['6', '5', '1']);
 });
 
+test('scheduled snapshots do not push other entries out', async () => {
+  const timeline = new Timeline();
+  const hours = Array.from({ length: liveLimits.timelineEntriesMax }, (_, hour) => 3_600 * (hour + 1));
+  await timeline.readEvents([agent(0, [1]), agent(1, hours, { rule: 'snapshot' })]);
+  expect(texts(timeline)).toEqual(['1']);
+});
+
 test('only the newest entries are kept', async () => {
   const timeline = new Timeline();
   for (const length of [700, 1_500])
@@ -79,8 +86,8 @@ test('only the newest entries are kept', async () => {
 test('an unfinished command is running only while the state is locked, and its details are omitted', async () => {
   const [state, timeline] = [await emptyState(), new Timeline()];
   const lines = [
-    { at: at(1), by: 'ann', action: 'token', outcome: 'ok', detail: { tokenId: 'private' } },
-    { at: at(2), by: 'ann', action: 'restart', operation: 'x', event: 'began', plan: ['private'] },
+    { at: at(1), by: 'root', action: 'token', outcome: 'ok', detail: { tokenId: 'private' } },
+    { at: at(2), by: 'root', action: 'restart', operation: 'x', event: 'began', plan: ['private'] },
   ];
   for (const line of lines) await state.append(JSON.stringify(line), 'audit.jsonl');
   expect([await timeline.readAuditLog(state), await timeline.readAuditLog(state)]).toEqual([true, false]);

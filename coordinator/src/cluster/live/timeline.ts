@@ -6,6 +6,7 @@ import { readEventsAfter, readNewestEvents } from '../events/read-events.js';
 import type { NodeLink } from '../link/dial-node.js';
 import type { TimelineEntry } from './document.js';
 import { liveLimits } from './limits.js';
+import { isRoutine, mergeAcrossNodes, type NodeEvent, summarizeEvents } from './summarize-events.js';
 
 type Agent = Pick<NodeLink, 'call' | 'nodeAddress' | 'certificateSha256' | 'clock'>;
 
@@ -13,7 +14,7 @@ type Agent = Pick<NodeLink, 'call' | 'nodeAddress' | 'certificateSha256' | 'cloc
 const offsetMsMin = 1_000;
 
 export class Timeline {
-  private events: TimelineEntry[] = [];
+  private events: NodeEvent[] = [];
   private readonly cursors = new Map<string, { readonly certificate: string; readonly seq: number }>();
   private commands: readonly AuditRecord[] = [];
   private auditVersion = '';
@@ -39,10 +40,10 @@ export class Timeline {
   entries(isCommandRunning: boolean): TimelineEntry[] {
     const running = isCommandRunning ? this.commands.findLast(({ endedAt }) => !endedAt) : undefined;
     const commands = this.commands.map((record) => commandEntry(record, record === running));
-    return newestFirst([...this.events, ...commands.reverse()]);
+    return mergeAcrossNodes(newestFirst([...summarizeEvents(this.events), ...commands.reverse()]));
   }
 
-  private async newEventsOf(agent: Agent): Promise<TimelineEntry[]> {
+  private async newEventsOf(agent: Agent): Promise<NodeEvent[]> {
     const { nodeAddress, certificateSha256: certificate, clock } = agent;
     const cursor = this.cursors.get(nodeAddress.name);
     // A reinstalled agent has a new certificate, and numbers its events from 1 again.
@@ -52,15 +53,17 @@ export class Timeline {
         : await readNewestEvents(agent, { sinceMs: undefined, limit: liveLimits.timelineEntriesMax });
     this.cursors.set(nodeAddress.name, { certificate, seq: newest });
     const offsetMs = Math.abs(clock.offsetMs) - clock.uncertainMs > offsetMsMin ? clock.offsetMs : 0;
-    return events.toReversed().map(({ node, seq, at, kind, rule, message }) => ({
-      id: `${node} ${seq} ${at}`,
-      at: new Date(Date.parse(at) - offsetMs).toISOString(),
-      source: 'agent',
-      nodes: [node],
-      kind,
-      title: rule,
-      text: message,
-    }));
+    return events
+      .filter((event) => !isRoutine(event))
+      .reverse()
+      .map(({ node, seq, at, kind, rule, message }) => ({
+        id: `${node} ${seq} ${at}`,
+        at: new Date(Date.parse(at) - offsetMs).toISOString(),
+        node,
+        kind,
+        rule,
+        message,
+      }));
   }
 }
 
@@ -84,12 +87,13 @@ function commandEntry(record: AuditRecord, isUnfinishedLast: boolean): TimelineE
     source: 'operator',
     nodes,
     kind: kinds[outcome],
+    rule: null,
     title: action,
     text: detail === undefined ? `by ${by}` : `by ${by}; ${detail}`,
   };
 }
 
-function newestFirst(entries: readonly TimelineEntry[]): TimelineEntry[] {
+function newestFirst<T extends Pick<TimelineEntry, 'id' | 'at'>>(entries: readonly T[]): T[] {
   return [...new Map(entries.map((entry) => [entry.id, entry])).values()]
     .filter(({ at }) => !Number.isNaN(Date.parse(at)))
     .sort((a, b) => Date.parse(b.at) - Date.parse(a.at))

@@ -82,6 +82,13 @@ it("does not blame the network if the node's own agent reports that etcd is down
   expect(reachabilityProblems(names, rows)).toEqual([expect.stringMatching(/; check n2$/)]);
 });
 
+it('does not blame the network just after a member has failed or recovered', () => {
+  const failed = views({ 'n0>n2': { ...down, etcdForMs: 2_000 } });
+  const recovered = views({ 'n0>n2': down, 'n1>n2': { etcdForMs: 2_000 } });
+  for (const each of [failed, recovered])
+    expect(reachabilityProblems(names, reachabilityRows(each))).toEqual([]);
+});
+
 describe('a host that is gone', () => {
   it('has an empty row of its own, and is told from what the others see', () => {
     const gone: Partial<Reachability> = { ...down, agent: 'silent', agentForMs: 300_000 };

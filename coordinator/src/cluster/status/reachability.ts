@@ -63,6 +63,9 @@ export function reachabilityProblems(names: readonly string[], rows: readonly Re
   });
 }
 
+/** Agents observe at different times, so they disagree briefly after every restart or election. */
+const disagreementMsMin = 10_000;
+
 interface Opinion {
   readonly by: string;
   /** The problem that this agent reports for the node, or an empty string if the node appears healthy. */
@@ -86,7 +89,9 @@ function disagreement(
   if (troubled.length === opinions.length) return [`${what}: ${state} according to all peers; check ${node}`];
   // A peer can still report its last observation from before the failure.
   if (confirmed) return [`${what}: ${state} according to ${who} and the node's own agent; check ${node}`];
-  const well = opinions.filter(({ trouble }) => trouble === '').map(({ by }) => by);
+  const untroubled = opinions.filter(({ trouble }) => trouble === '');
+  if (Math.min(longest, Math.max(...untroubled.map(({ forMs }) => forMs))) < disagreementMsMin) return [];
+  const well = untroubled.map(({ by }) => by);
   return [
     `${what}: ${state} according to ${who}, but ${well.join(', ')} ${well.length === 1 ? 'reports' : 'report'} it as healthy; check the network between ${who} and ${node}`,
   ];

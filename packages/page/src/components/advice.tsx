@@ -2,7 +2,7 @@
 import type { LiveCluster } from '@etcd-agent/coordinator';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { adviceParts } from '../model/advice.js';
-import { counted } from '../model/text.js';
+import { counted, sentenceCase } from '../model/text.js';
 import { Badge } from './icon.js';
 import { Panel } from './panel.js';
 
@@ -16,7 +16,7 @@ export function Advice({ cluster, isStale }: { cluster: LiveCluster; isStale: bo
     <Panel id="advice" title="What to do" aside={counts}>
       {runningCommand !== null && !isCalm && (
         <p class="calm">
-          <Badge tone="busy" word={`Let ${runningCommand} finish first`} />
+          <Badge tone="busy" word="Let the running command finish" />
         </p>
       )}
       {isCalm && (
@@ -39,7 +39,7 @@ export function Advice({ cluster, isStale }: { cluster: LiveCluster; isStale: bo
       )}
       {findings.length > 0 && (
         <>
-          <h3>{steps.length > 0 ? 'Findings' : 'Review these findings'}</h3>
+          <h3>{steps.length > 0 || runningCommand !== null ? 'Findings' : 'Review these findings'}</h3>
           <ul class="findings">
             {[...new Set(findings)].map((text) => (
               <li key={text}>{text}</li>
@@ -59,7 +59,7 @@ export function Step({ text }: { text: string }) {
           <Command key={index} text={part.text} />
         ) : (
           <p key={index} class={part.kind}>
-            {part.text}
+            {index === 0 ? sentenceCase(part.text) : part.text}
           </p>
         ),
       )}

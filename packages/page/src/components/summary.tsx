@@ -1,7 +1,7 @@
 /** The three answers at the top of the page: health, failures tolerated, and what the agents are doing. */
 import type { LiveCluster } from '@etcd-agent/coordinator';
 import type { ComponentChildren } from 'preact';
-import { agentsState, type State, toleranceState, verdictStates } from '../model/states.js';
+import { agentsState, healthDetail, type State, toleranceState, verdictStates } from '../model/states.js';
 import { counted } from '../model/text.js';
 import { Icon } from './icon.js';
 
@@ -9,18 +9,13 @@ export function Summary({ cluster, isStale }: { cluster: LiveCluster; isStale: b
   const { voters, needed } = cluster.quorum;
   const tolerance = toleranceState(cluster);
   const agents = agentsState(cluster);
-  // The other parts of the summary already say this.
-  const headline = cluster.headline.replace(
-    /^(degraded|NO QUORUM|TLS FAILURE): |, tolerates \d+ more failures?/g,
-    '',
-  );
   return (
     <>
       <Answer
         id="health"
         title="Cluster"
         state={verdictStates[cluster.verdict]}
-        detail={headline}
+        detail={healthDetail(cluster)}
         isStale={isStale}
       />
       <Answer

@@ -3,7 +3,6 @@ import type { LiveCluster, TimelineEntry } from '@etcd-agent/coordinator';
 import { useMemo, useState } from 'preact/hooks';
 import type { State } from '../model/states.js';
 import { clockText, dateText, zoneText } from '../model/text.js';
-import { mergedSteps } from '../model/timeline.js';
 import { Icon } from './icon.js';
 import { Choice, Panel } from './panel.js';
 
@@ -11,11 +10,9 @@ const sources = { all: 'All', agent: 'Agents', operator: 'Operators' } as const;
 
 const kinds: Readonly<Record<TimelineEntry['kind'], State>> = {
   started: { tone: 'busy', word: 'started' },
-  decided: { tone: 'busy', word: 'decided' },
   done: { tone: 'good', word: 'done' },
   failed: { tone: 'bad', word: 'failed' },
   waiting: { tone: 'warn', word: 'waiting' },
-  operator: { tone: 'paused', word: 'requested' },
   refused: { tone: 'warn', word: 'refused' },
 };
 
@@ -24,7 +21,7 @@ export function Timeline({ cluster: { timeline, observedAt } }: { cluster: LiveC
   // The page renders every second, and this is by far its longest list.
   const days = useMemo(() => {
     const byDay = new Map<string, TimelineEntry[]>();
-    for (const entry of mergedSteps(timeline).filter((each) => source === 'all' || each.source === source)) {
+    for (const entry of timeline.filter((each) => source === 'all' || each.source === source)) {
       const day = dateText(new Date(entry.at));
       byDay.set(day, [...(byDay.get(day) ?? []), entry]);
     }
@@ -50,19 +47,26 @@ export function Timeline({ cluster: { timeline, observedAt } }: { cluster: LiveC
   );
 }
 
-function Entry({ entry: { at, nodes, kind, title, text } }: { entry: TimelineEntry }) {
+function Entry({ entry: { at, nodes, kind, rule, title, text } }: { entry: TimelineEntry }) {
   const { tone, word } = kinds[kind];
   return (
-    <li class="entry">
+    <li class="entry" data-rule={rule}>
       <time dateTime={at}>{clockText(new Date(at))}</time>
       <Icon tone={tone} />
       <p class="line">
-        <strong title={title}>{title}</strong> <span class={`kind ${tone}`}>{word}</span>{' '}
+        <span class="what">
+          <strong class={rule === null ? 'typed' : ''} title={rule ?? undefined}>
+            {title}
+          </strong>{' '}
+          {(kind !== 'done' || rule === null) && <span class={`kind ${tone}`}>{word}</span>}
+        </span>{' '}
         <span class="facts" title={nodes.join(', ')}>
           {nodes.join(', ')}
         </span>
       </p>
-      <p class="text">{text}</p>
+      <p class="text" title={text}>
+        {text}
+      </p>
     </li>
   );
 }

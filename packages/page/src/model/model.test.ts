@@ -2,9 +2,8 @@ import { type LiveCluster, type LiveLink, liveSamples } from '@etcd-agent/coordi
 import { describe, expect, test } from 'vitest';
 import { freshnessOf } from './freshness.js';
 import { canvas, networkOf } from './network.js';
-import { agentsState, toleranceState } from './states.js';
-import { shortName, sizeText } from './text.js';
-import { mergedSteps } from './timeline.js';
+import { agentsState, healthDetail, toleranceState } from './states.js';
+import { sentenceCase, shortName, sizeText } from './text.js';
 
 const samples = await liveSamples();
 const healthy = samples.healthy.cluster!;
@@ -85,20 +84,14 @@ describe('the summary', () => {
   });
 });
 
-test('the timeline merges a decision only with its own completion', () => {
-  const entry = (node: string, kind: 'decided' | 'done' | 'failed', text: string) => ({
-    ...healthy.timeline[0]!,
-    nodes: [node],
-    kind,
-    text,
-  });
-  const others = [
-    entry('b', 'decided', 'promote: ready'),
-    entry('c', 'failed', 'promote'),
-    entry('c', 'decided', 'promote: ready'),
-  ];
-  const entries = [entry('a', 'done', 'promote'), ...others, entry('a', 'decided', 'promote: ready')];
-  expect(mergedSteps(entries)).toEqual([entry('a', 'done', 'promote: ready'), ...others]);
+test('a degraded cluster whose voters are all healthy gives the reason', () => {
+  const nodes = healthy.nodes.with(2, samples.noQuorum.cluster!.nodes[2]!);
+  expect(healthDetail({ ...healthy, verdict: 'degraded', nodes })).toMatch(/^3 of 3 .*: etcd3$/);
+  expect(healthDetail(healthy)).toBe('3 of 3 voters healthy');
+});
+
+test('advice is capitalized, but names are not', () => {
+  expect(['to watch:', 'etcd1 is down'].map(sentenceCase)).toEqual(['To watch:', 'etcd1 is down']);
 });
 
 test('sizes use binary units, and long names keep both ends', () => {

@@ -52,6 +52,16 @@ export function roleOf({ member }: LiveNode): 'leader' | 'learner' | undefined {
   return member?.role === 'learner' ? 'learner' : undefined;
 }
 
+/** The headline without what the rest of the summary says, and with a reason if the number of voters gives none. */
+export function healthDetail({ verdict, headline, quorum, nodes, certificates }: LiveCluster): string {
+  const text = headline.replace(/^(degraded|NO QUORUM|TLS FAILURE): |, tolerates \d+ more failures?/g, '');
+  if (verdict !== 'degraded' || quorum.healthy < quorum.voters || text.includes(';')) return text;
+  const silent = nodes.filter(({ address, isRemoved, agent }) => address && !isRemoved && !agent.connected);
+  if (silent.length > 0) return `${text}; agent unreachable: ${silent.map(({ name }) => name).join(', ')}`;
+  const isDue = certificates.some(({ standing }) => standing !== 'good');
+  return `${text}; see ${isDue ? 'Certificates' : 'the findings'}`;
+}
+
 export function toleranceState({ verdict, quorum }: LiveCluster): State {
   if (verdict === 'noQuorum') return { tone: 'bad', word: 'Quorum lost' };
   if (quorum.healthy < quorum.needed) return { tone: 'unknown', word: 'Unknown' };
@@ -74,8 +84,11 @@ export function agentsState({ nodes, runningCommand }: LiveCluster): State & { r
     return { tone: 'busy', word: `Running ${runningCommand}`, detail: counts };
   if (first === undefined) return { ...activityStates.unknown, detail: 'No agents' };
   if (first.state === activityStates.idle) return { ...first.state, detail: `${counts}, nothing to repair` };
-  const names = first.nodes.map(({ name }) => name).join(', ');
-  const detail = `${names}: ${first.nodes[0]!.activity.text}`;
-  const isSame = first.nodes.every(({ activity }) => activity.text === first.nodes[0]!.activity.text);
-  return { ...first.state, detail: isSame ? detail : counts };
+  const { text } = first.nodes[0]!.activity;
+  const names = first.nodes.filter(({ activity }) => activity.text === text).map(({ name }) => name);
+  const others = first.nodes.length - names.length;
+  return {
+    ...first.state,
+    detail: `${names.join(', ')}${others > 0 ? ` (and ${others} more)` : ''}: ${text}`,
+  };
 }

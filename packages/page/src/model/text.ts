@@ -48,3 +48,8 @@ export function zoneText(at: Date): string {
     ? 'UTC'
     : `UTC${sign}${twoDigits(Math.floor(minutes / 60))}:${twoDigits(minutes % 60)}`;
 }
+
+/** Capitalizes advice that starts with a common word. Names, such as etcd or a node's, keep their case. */
+export function sentenceCase(text: string): string {
+  return /^(if|to|on|for|when|check|start|wait) /.test(text) ? text[0]!.toUpperCase() + text.slice(1) : text;
+}
