@@ -102,6 +102,7 @@ describe.runIf(unavailable === undefined)('the page with a real cluster', () => 
     await shows('#network li', new RegExp(`partition: ${node.name}$`));
     await shows('#health.warn', 'Degraded');
     await expect.poll(() => page.locator('.drawing .edge.down').count(), { timeout: 60_000 }).toBe(2);
+    await shows('#advice .step', `On ${node.name}: check the network`);
     partitions.mend();
     if (thorough) await showsHealthy();
   });

@@ -6,7 +6,7 @@ import { coordinator } from './coordinator.js';
 import { bootstrapRefusals } from './refusals/bootstrap.js';
 import type { Row } from './row.js';
 
-export type ClusterSituation = 'notBootstrapped' | 'agentSilent' | 'tlsFailure';
+export type ClusterSituation = 'notBootstrapped' | 'agentSilent' | 'tlsFailure' | 'isolated';
 
 export const situationAdvice: Readonly<Record<ClusterSituation, Row>> = {
   notBootstrapped: {
@@ -16,6 +16,12 @@ export const situationAdvice: Readonly<Record<ClusterSituation, Row>> = {
   tlsFailure: {
     cause: "the node's agent cannot read from etcd because a certificate has expired or is not trusted",
     next: () => [`${coordinator()} certs renew`],
+  },
+  isolated: {
+    cause: 'the node cannot reach the other members, which still have quorum',
+    next: ({ node }) => [
+      `on ${node}: check the network and firewall to the other nodes; the member catches up once it is connected`,
+    ],
   },
   agentSilent: {
     cause: 'the host is down or unreachable, or its agent is not running',

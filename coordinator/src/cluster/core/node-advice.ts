@@ -52,3 +52,9 @@ export function adviceOnNodes(
   }
   return [...shared.values()];
 }
+
+/** If the cluster has quorum, an agent that finds none is cut off from the others, and recovery would be the wrong step. */
+export function forClusterWithQuorum(advice: SharedAdvice): SharedAdvice {
+  const { situation, nodes } = advice;
+  return situation === 'quorumLost' ? { ...adviceOn('isolated', { node: nodes[0]! }), nodes } : advice;
+}

@@ -4,7 +4,7 @@ import type { HealStatus } from '@etcd-agent/protocol';
 import type { ExitName } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { adviceOnNodes } from '../core/node-advice.js';
+import { adviceOnNodes, forClusterWithQuorum } from '../core/node-advice.js';
 import { findMemberEntry } from '../core/plan/member-entry.js';
 import { contactsOf } from '../core/probe-members.js';
 import { type AlarmRow, alarmRows } from './alarms.js';
@@ -134,7 +134,8 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
         ? []
         : adviceOnNodes(healing, nodeAddresses, (node) => remedyFor(node, trust))
             // The agents only watch because of the adoption, not because of the topology.
-            .filter(({ situation }) => !isTaking || situation !== 'mode'),
+            .filter(({ situation }) => !isTaking || situation !== 'mode')
+            .map((each) => (2 * quorum.healthy > quorum.voters ? forClusterWithQuorum(each) : each)),
     reachability: reachabilityRows(agents.views),
     snapshots,
     uploads,
