@@ -24,7 +24,7 @@ export default {
       entry: ['src/main.ts!', 'src/help.ts!'],
       project: ['src/**/*.ts!', '!src/**/{testing,testdata,real-etcd}/**!', '!src/**/*.test.ts!'],
     },
-    page: {
+    'packages/page': {
       entry: ['src/main.tsx!'],
       project: ['src/**/*.{ts,tsx}!', '!src/**/*.test.ts!'],
     },
