@@ -11,6 +11,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -81,10 +82,14 @@ describe('built twice', { timeout: 180_000 }, () => {
         expect(String(listing)).toContain(`/bundle/${name}\n`);
     const copyright = readFileSync(join(unpacked, 'usr/share/doc/etcd-coordinator/copyright'), 'utf8');
     expect(copyright).toContain('License: MIT (preact)');
-    // The launcher's last line, with this Node.js because the package has only a stand-in.
-    const launcher = readFileSync(join(unpacked, 'usr/bin/etcd-coordinator'), 'utf8');
-    const [, flags, main] = /^exec \S+ (.*) (\S+) "\$@"$/m.exec(launcher.trimEnd().split('\n').at(-1));
-    await expectServedPage(process.execPath, [...flags.split(' '), join(unpacked, main)]);
+    // Run the real launcher in the unpacked tree, with this Node.js in place of the stand-in.
+    const [launcher, node] = ['usr/bin/coordinator', 'usr/lib/etcd-coordinator/bin/node'].map((path) =>
+      join(unpacked, path),
+    );
+    writeFileSync(launcher, readFileSync(launcher, 'utf8').replaceAll('/usr/lib/', `${unpacked}/usr/lib/`));
+    rmSync(node);
+    symlinkSync(process.execPath, node);
+    await expectServedPage(launcher);
   });
 
   test('what the linters find is waived with its reason', async ({ skip }) => {

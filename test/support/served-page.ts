@@ -6,10 +6,10 @@ import { startProgram } from './programs.js';
 import { waitFor } from './wait.js';
 
 /** Runs `ui` of an installed coordinator, and fetches the page and every file that it refers to. */
-export async function expectServedPage(program: string, args: readonly string[] = []): Promise<void> {
+export async function expectServedPage(program: string): Promise<void> {
   const state = mkdtempSync(join(tmpdir(), 'served-page-'));
   writeFileSync(join(state, 'cluster.yaml'), '');
-  const ui = startProgram(program, [...args, '--state', state, 'ui'], { cwd: state });
+  const ui = startProgram(program, ['--state', state, 'ui'], { cwd: state });
   onTestFinished(() => {
     ui.kill('SIGKILL');
     rmSync(state, { recursive: true });
