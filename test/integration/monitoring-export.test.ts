@@ -64,6 +64,11 @@ test('a second export keeps the certificate and the options', async () => {
   expect(await exportFiles()).toMatchObject({ changed: false, changes: [], serial: first.serial });
 });
 
+test('advice names the directory of the export', async () => {
+  const { stdout } = await cluster.must(['certs', 'check', '-o', 'json']);
+  expect(stdout).toContain(`"monitoring export ${dir}"`);
+});
+
 test('an edited file is kept, and the generated version is written next to it', async () => {
   appendFileSync(join(dir, 'rules.yml'), '# mine\n');
   const result = await exportFiles('--docs-url', 'https://wiki.example/moved', '--path', '.');

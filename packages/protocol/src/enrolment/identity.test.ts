@@ -104,6 +104,7 @@ describe('the role on an agent', () => {
     expect(callerRole(identityOf([coordinator]), 'test')).toBeUndefined();
     expect(callerRole(identityOf([coordinator]), 'PROD')).toBeUndefined();
     expect(callerRole(undefined, 'prod')).toBeUndefined();
+    expect(callerRole(identityOf(['etcd-agent://prod/monitor/etcd0']), 'prod')).toBeUndefined();
   });
 
   it('is not coordinator because an agent is called coordinator', () => {
