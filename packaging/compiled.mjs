@@ -18,7 +18,7 @@ export async function compiledFiles(sources, node) {
   try {
     const files = [{ path: 'bundle/start.cjs', contents: await starter() }];
     for (const [name, source] of Object.entries(sources)) {
-      // Not V8's cache tag, which depends on the processor's features and would not match on other hosts.
+      // The digest ties the code to its source, so that a command need not hash either at startup.
       const digest = createHash('sha256').update(source).digest('hex').slice(0, 16);
       const names = [name, `${name}-${digest}.code`];
       const paths = names.map((each) => join(work, each));
