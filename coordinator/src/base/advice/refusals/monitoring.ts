@@ -14,6 +14,6 @@ export const monitoringRefusals = {
   monitorOnPreviousCa: ({ label, exportedBy }: { readonly label: string; readonly exportedBy: string }) => ({
     cause:
       'its scrapes would fail; export again and copy the files to the Prometheus host, or revoke it if it is unused',
-    next: `${coordinator()} ${exportedBy}\nor: ${coordinator()} certs revoke ${label}`,
+    next: [[coordinator(), exportedBy].join(' '), `or: ${coordinator()} certs revoke ${label}`].join('\n'),
   }),
 };
