@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { cancelDowngrade, connectEtcd, connectMaintenance } from '@etcd-agent/etcd';
+import { cancelDowngrade, connectAdmin, connectMaintenance } from '@etcd-agent/etcd';
 import {
   acquireLock,
   createLogger,
@@ -20,6 +20,7 @@ import {
   type NumberedLock,
   openGrpc,
   openProcessServices,
+  openReconnectingGrpc,
   resolveName,
   type ServiceManager,
   systemClock,
@@ -96,7 +97,7 @@ export function linuxSystemPorts(): Pick<
     chance: { uuid: () => randomUUID(), fraction: () => Math.random() },
     machine: linuxMachine,
     peers: openPeerLinks(),
-    connectEtcd,
+    connectEtcd: async (connection) => connectAdmin(connection, openReconnectingGrpc),
     connectMaintenance,
     largestPrefixes: scanLargestPrefixes,
     cancelDowngrade: (connection) => cancelDowngrade(connection, openGrpc),

@@ -1,6 +1,6 @@
 /** What the coordinator reads off the wire to show a cluster is what the etcd3 library reads, from every etcd. */
-import { connectReader, type EtcdAdmin } from '@etcd-agent/etcd';
-import { openGrpc } from '@etcd-agent/platform';
+import { connectAdmin, connectReader, type EtcdAdmin } from '@etcd-agent/etcd';
+import { openGrpc, openReconnectingGrpc } from '@etcd-agent/platform';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { BareEtcd, barePapers, etcdVersions, waitFor, workspace } from '../support/index.js';
 
@@ -34,4 +34,13 @@ test.each(etcdVersions)('of etcd %s', async (version) => {
   expect(members.map(({ role }) => role).sort()).toEqual(
     version === '3.3.25' ? ['voter'] : ['learner', 'voter'],
   );
+
+  const agent = connectAdmin(
+    { endpoint: etcd.clientURL, ...papers, deadlineMs: 20_000 },
+    openReconnectingGrpc,
+  );
+  onTestFinished(() => agent.close());
+  expect([await agent.alarms(), await agent.delete('greeting')]).toEqual([[], { deleted: 1 }]);
+  agent.close();
+  await expect(agent.put('greeting', 'again')).rejects.toMatchObject({ kind: 'unreachable' });
 });

@@ -77,6 +77,7 @@ export {
 export { exitMessage } from './log-lines.js';
 export { forgetTokens, type Login, loginText, parseLogin } from './login-session.js';
 export type { DatabaseSizes, MaintenanceClient } from './maintenance-client.js';
+export { connectAdmin } from './member-admin.js';
 export { connectReader, type EtcdReader } from './member-reader.js';
 export { flagNameOf, flagOf, optionPattern, reservedVariables, variableOf, whyReserved } from './options.js';
 export { hasQuorum, quorum, tolerates } from './quorum.js';

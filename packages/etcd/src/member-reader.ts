@@ -86,7 +86,13 @@ export const statusPath = 'Maintenance/Status';
 
 /** Creates a lightweight client for one member and connects immediately. Throws the same errors as `connectEtcd`. */
 export function connectReader(connection: EtcdConnection, open: OpenUnaryChannel): EtcdReader & MemberCalls {
-  const { ask, close } = openRawRpcClient(connection, open);
+  return readerOf(connection.endpoint, openRawRpcClient(connection, open));
+}
+
+export function readerOf(
+  endpoint: string,
+  { ask, close }: ReturnType<typeof openRawRpcClient>,
+): EtcdReader & MemberCalls {
   const linearizableRead = async () => {
     const started = performance.now();
     const permitted = await ask('KV/Range', healthKey, () => true).catch((error: EtcdError) => {
@@ -97,7 +103,7 @@ export function connectReader(connection: EtcdConnection, open: OpenUnaryChannel
     return { tookMs: performance.now() - started, permitted };
   };
   return {
-    endpoint: connection.endpoint,
+    endpoint,
     status: () => ask(statusPath, noFields, statusIn),
     linearizableRead,
     probeWrite: () => ask('KV/DeleteRange', emptyRange, () => undefined),

@@ -9,6 +9,7 @@ export { PartialFile } from './files/partial-file.js';
 export { createUnnamedFile } from './files/unnamed-file.js';
 export { openGrpc } from './grpc/grpc-calls.js';
 export { type GrpcCall, grpcStream } from './grpc/grpc-stream.js';
+export { openReconnectingGrpc } from './grpc/reconnecting-grpc.js';
 export { type Accounts, linuxAccounts } from './host/accounts.js';
 export { type Clock, systemClock } from './host/clock.js';
 export { connectionsTo, establishedSockets, type TcpSocket } from './host/connections.js';

@@ -50,50 +50,77 @@ const answerBytesDefault = 4 * 1024 * 1024;
 let cached: { readonly pem: string; readonly secureContext: SecureContext } | undefined;
 
 /** Creates a gRPC client and starts connecting immediately. Throws if the PEM data is invalid. */
-export function openGrpc({
+export function openGrpc(server: GrpcServer): GrpcCalls {
+  return openGrpcConnection(server);
+}
+
+export interface GrpcConnection extends GrpcCalls {
+  /** A `closed` connection accepts no further calls, but may still complete those in flight. */
+  state(): 'connecting' | 'open' | 'closed';
+}
+
+/** Like `openGrpc`, but also reports the state of the connection. */
+export function openGrpcConnection({
   endpoint,
   ca,
   cert,
   key,
   answerBytesMax = answerBytesDefault,
-}: GrpcServer): GrpcCalls {
+}: GrpcServer): GrpcConnection {
   const pem = [ca, cert, key].join('\0');
   if (cached?.pem !== pem) cached = { pem, secureContext: createSecureContext({ ca, cert, key }) };
-  const session = connect(endpoint, { secureContext: cached.secureContext, settings: { enablePush: false } });
+  const attempt = new AbortController();
+  const options = { secureContext: cached.secureContext, signal: attempt.signal };
+  const session = connect(endpoint, { ...options, settings: { enablePush: false } });
   const lost = watchSessionFailure(session);
+  // Calls do not wait on `lost` itself, because each wait would retain memory until the session ends.
+  const inFlight = new Set<(error: unknown) => void>();
+  let reason: unknown;
+  lost.catch((error: unknown) => {
+    reason = error;
+    for (const fail of inFlight) fail(error);
+  });
   let last: unknown = unavailable('the connection was closed');
   return {
     async call(path, request, deadlineMs, metadata) {
       if (session.destroyed) {
         // Give Node.js a moment to report why the connection closed. Do not wait indefinitely, because it emits no
         // error if the server rejected our certificate.
-        await Promise.race([lost, nextTurn()]);
-        throw last;
+        await nextTurn();
+        throw reason ?? last;
       }
       const stream = sendGrpcRequest(session, path, request, {
         ...metadata,
         'grpc-timeout': `${Math.ceil(deadlineMs)}m`,
       });
       let timer: NodeJS.Timeout | undefined;
-      const late = new Promise<never>((_, reject) => {
-        timer = setTimeout(() => reject(tooLate(deadlineMs, session.connecting)), deadlineMs);
-      });
+      let fail = (_: unknown) => {};
       try {
-        // The race must not resolve to the response: `lost` would keep every response in memory until the session ends.
-        const answer = answerOn(stream, answerBytesMax);
-        await Promise.race([answer.then(() => {}), lost, late]);
-        return await answer;
+        return await new Promise<Uint8Array>((resolve, reject) => {
+          fail = reject;
+          inFlight.add(fail);
+          timer = setTimeout(() => reject(tooLate(deadlineMs, session.connecting)), deadlineMs);
+          answerOn(stream, answerBytesMax).then(resolve, reject);
+        });
       } catch (error) {
         last = error;
         // Prefer the connection error, which is more informative than the resulting stream error.
-        await Promise.race([lost, nextTurn()]);
-        throw error;
+        await nextTurn();
+        throw reason ?? error;
       } finally {
         clearTimeout(timer);
+        inFlight.delete(fail);
         stream.destroy();
       }
     },
-    close: () => session.destroy(),
+    state: () =>
+      session.destroyed || session.closed ? 'closed' : session.connecting ? 'connecting' : 'open',
+    close() {
+      const { connecting } = session;
+      session.destroy();
+      // Otherwise, the socket would stay open until a frozen server completes the handshake.
+      if (connecting) attempt.abort();
+    },
   };
 }
 

@@ -1,0 +1,41 @@
+/** A unary gRPC client for long-running processes. It replaces a lost connection, but never repeats a call. */
+import { type Clock, systemClock } from '../host/clock.js';
+import { type GrpcCalls, type GrpcServer, openGrpcConnection } from './grpc-calls.js';
+
+/**
+ * How long calls may keep timing out before the connection is replaced. A single timeout is not enough, because a slow
+ * server is still slower to accept a new connection. A connection attempt gets longer, because its DNS lookup cannot be
+ * cancelled and further attempts would queue behind it.
+ */
+const silenceMsMax = { open: 10_000, connecting: 60_000, closed: 0 } as const;
+
+/** Starts connecting immediately. Throws if the PEM data is invalid. */
+export function openReconnectingGrpc(
+  server: GrpcServer,
+  clock: Pick<Clock, 'monotonicMs'> = systemClock,
+): GrpcCalls {
+  const open = () => ({ calls: openGrpcConnection(server), silentSinceMs: Number.POSITIVE_INFINITY });
+  let current = open();
+  let isClosed = false;
+  return {
+    async call(path, request, deadlineMs, metadata) {
+      if (!isClosed && current.calls.state() === 'closed') current = open();
+      const used = current;
+      const sentMs = clock.monotonicMs();
+      try {
+        const answer = await used.calls.call(path, request, deadlineMs, metadata);
+        used.silentSinceMs = Number.POSITIVE_INFINITY;
+        return answer;
+      } catch (error) {
+        const timedOut = (error as Error).message.startsWith('4 DEADLINE_EXCEEDED');
+        used.silentSinceMs = timedOut ? Math.min(used.silentSinceMs, sentMs) : Number.POSITIVE_INFINITY;
+        if (clock.monotonicMs() - used.silentSinceMs >= silenceMsMax[used.calls.state()]) used.calls.close();
+        throw error;
+      }
+    },
+    close() {
+      isClosed = true;
+      current.calls.close();
+    },
+  };
+}
