@@ -127,12 +127,12 @@ export class Observer {
     identity: StoredIdentity,
     mode: ObservationMode,
   ): Promise<{ observation: Observation; observed: ObservedState }> {
-    const stored = await this.readStored(spec, identity);
+    const stored = await this.readStored(spec, identity, mode);
     // Close the etcd connections if this node has been removed from the cluster, because they stay open even after the
     // node's certificates are revoked. If the node were added back, the agent could use such a connection to add its
     // member too early, before the local etcd was able to start.
     if (this.wasUnwanted) this.clients.close();
-    // gRPC caches the addresses of a name for 30 s, which is longer than etcd may stay unresponsive.
+    // An open connection would keep using the old address for longer than etcd may stay unresponsive.
     if (this.dns.takeChange()) this.clients.close();
     const begunMs = this.nowMs;
     const running = this.maintenance.runningStep();
@@ -162,18 +162,19 @@ export class Observer {
     return { observation, observed: { ...state, durations } };
   }
 
-  private async readStored(spec: MemberSpec, identity: StoredIdentity) {
+  private async readStored(spec: MemberSpec, identity: StoredIdentity, { light }: ObservationMode) {
     const { heal, store, services } = this.host;
     const [memory, journal, record, { credentials }, state] = await Promise.all([
       heal.read(),
       heal.journal(),
       store.dataDirRecord(),
       this.files.read(spec, this.nowMs),
-      services.observe(),
+      // The agent never acts on a light poll: any problem that it finds is confirmed by a full one.
+      light ? services.observeCached() : services.observe(),
     ]);
     // Ignore the repair journal if it predates the cluster's most recent bootstrap.
     const isOurs = journal?.bootstrapId === spec.cluster.bootstrapId;
-    const isReenrolled = await awaitsTake(this.host, spec, identity);
+    const isReenrolled = await awaitsTake(this.watched, spec, identity);
     return { memory, journal: isOurs ? journal : undefined, record, credentials, state, isReenrolled };
   }
 

@@ -119,6 +119,10 @@ export class SimService {
       const atMs = this.outside.clock.nowMs;
       if (seen !== undefined && seen.run === this.#run && atMs - seen.atMs <= observationAgeMsMax)
         return seen.state;
+      return observe();
+    };
+    const observe = () => {
+      const atMs = this.outside.clock.nowMs;
       const state = this.#state();
       const run = flavour === 'systemd' && state.kind === 'active' ? this.#run : undefined;
       seen = run === undefined ? undefined : { state, atMs, run };
@@ -127,7 +131,7 @@ export class SimService {
     return {
       kind: flavour,
       describe: () => ({ manager: flavour, name: 'etcd.service', logCommand: 'journalctl -u etcd' }),
-      observe: () => ask(() => this.#state()),
+      observe: () => ask(observe),
       observeCached: () => ask(glance),
       install: (unit) =>
         ask(() => {

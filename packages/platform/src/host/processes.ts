@@ -2,6 +2,7 @@
  * Uses /proc to identify processes. Because the kernel reuses PIDs, each PID is combined with the start time and boot
  * ID. This module does not start processes.
  */
+import { readFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { bootSession, startSeconds } from './processes-macos.js';
 
@@ -38,6 +39,18 @@ export async function isSameProcess(identity: ProcessIdentity): Promise<boolean>
     found.identity.startTicks === identity.startTicks &&
     found.identity.bootId === identity.bootId
   );
+}
+
+/**
+ * Like `isSameProcess`, for frequent polling of a Linux process that was identified since the last boot. The file
+ * involves no disk, and an asynchronous read would take five thread pool calls.
+ */
+export function isStillRunning({ pid, startTicks }: ProcessIdentity): boolean {
+  try {
+    return parseStat(readFileSync(`/proc/${pid}/stat`, 'utf8'))?.startTicks === startTicks;
+  } catch {
+    return false;
+  }
 }
 
 /**

@@ -126,7 +126,7 @@ export interface ServiceDescription {
 }
 
 /** Maximum age of a result from `observeCached`. */
-export const observationAgeMsMax = 5_000;
+export const observationAgeMsMax = 60_000;
 
 /** Controls the etcd service. Failed operations reject with a ServiceError; `observe` and `observeCached` never reject. */
 export interface ServiceManager {
@@ -135,8 +135,8 @@ export interface ServiceManager {
   observe(): Promise<ServiceState>;
   /**
    * A cached version of `observe` for frequent polling. Results are cached for up to `observationAgeMsMax`, and are
-   * discarded as soon as the etcd process exits or this manager performs an operation. If another program asks etcd to
-   * stop, the cached result may not reflect that until etcd exits.
+   * discarded as soon as the etcd process exits or this manager performs an operation. A masked unit is noticed within
+   * five seconds. If another program asks etcd to stop, the cached result may not reflect that until etcd exits.
    */
   observeCached(): Promise<ServiceState>;
   /**

@@ -165,6 +165,34 @@ test('a glance asks systemd again when etcd has ended, after its time, and once 
   expect(await glances(2)).toBe(2);
 });
 
+test('the cached state is discarded when the unit is masked, and when a full observation disagrees', async () => {
+  const clock = skippingClock();
+  const unitDirectory = temporaryDirectory();
+  const active = `${loaded}ActiveState=active\nMainPID=${process.pid}\n`;
+  let shown = active;
+  const services = systemdServices({
+    name: 'cached.service',
+    clock,
+    unitDirectory,
+    systemctl: async () => exited(shown),
+  });
+  const cachedKind = async () => (await services.observeCached()).kind;
+  await services.observe();
+  shown = `${loaded}ActiveState=deactivating\n`;
+  expect(await cachedKind()).toBe('active');
+  await services.observe();
+  expect(await cachedKind()).toBe('deactivating');
+
+  shown = active;
+  await services.observe();
+  shown = 'LoadState=masked\n';
+  await clock.sleep(5_000);
+  expect(await cachedKind()).toBe('active');
+  symlinkSync('/dev/null', join(unitDirectory, 'cached.service'));
+  await clock.sleep(5_000);
+  expect(await cachedKind()).toBe('masked');
+});
+
 test('installing over a distribution unit writes the drop-ins alone and reloads; a second time nothing happens', async () => {
   const { services, calls, at } = scripted(() => `${loaded}ActiveState=inactive\nNeedDaemonReload=no\n`);
   expect(await services.install(unit)).toEqual({ changed: true });

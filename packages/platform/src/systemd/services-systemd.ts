@@ -7,7 +7,13 @@ import type { Files } from '../files/files.js';
 import { linuxFiles } from '../files/linux-files.js';
 import { type Clock, systemClock } from '../host/clock.js';
 import { observeUntil } from '../host/observe-until.js';
-import { isSameProcess, type ProcessIdentity, processIdentity, processStat } from '../host/processes.js';
+import {
+  isSameProcess,
+  isStillRunning,
+  type ProcessIdentity,
+  processIdentity,
+  processStat,
+} from '../host/processes.js';
 import { describeResult } from '../host/run-program.js';
 import {
   observationAgeMsMax,
@@ -24,13 +30,16 @@ import {
   reloadTimeoutMs,
   Systemctl,
 } from './systemctl.js';
-import { stateFromProperties, stateProperties } from './systemctl-show.js';
+import { type ShownProperties, stateFromProperties, stateProperties } from './systemctl-show.js';
 import { UnitJournal } from './unit-journal.js';
 import { readUnit, type UnitReading } from './unit-reading.js';
 
 const pollMs = 100;
 /** A process that has not exited this long after SIGKILL is considered stuck. The usual cause is a failed disk. */
 const killGraceMs = 10_000;
+/** How often `observeCached` checks whether the unit has been masked. */
+const maskCheckMs = 4_000;
+const runtimeUnitDirectory = '/run/systemd/system';
 
 export interface SystemdOptions {
   /** The unit name, including its suffix. Defaults to `etcd.service`. */
@@ -67,7 +76,7 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
 
   /** The cached result of `observe`. Results are cached only while etcd is running. */
   let observed:
-    | { readonly state: ServiceState; readonly atMs: number; readonly process: ProcessIdentity }
+    | { readonly shown: ShownProperties; readonly atMs: number; readonly process: ProcessIdentity }
     | undefined;
 
   /**
@@ -75,6 +84,8 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
    * observed state may be stale and is not cached.
    */
   let acts = 0;
+
+  let maskCheckedMs = Number.NEGATIVE_INFINITY;
 
   function forgetObservation(): void {
     acts += 1;
@@ -84,33 +95,53 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
   const act = (operation: string, args: readonly string[], timeoutMs?: number) =>
     systemctl.act(operation, args, timeoutMs).finally(forgetObservation);
 
+  // Use hrtime rather than `clock`. hrtime reads CLOCK_MONOTONIC, which systemd also uses for its timestamps.
+  const stateOf = (shown: ShownProperties) =>
+    stateFromProperties(shown, clock.now(), Number(process.hrtime.bigint() / 1_000_000n));
+
   async function observe(): Promise<ServiceState> {
     const [atMs, before] = [clock.monotonicMs(), acts];
     const shown = await systemctl.show(stateProperties);
     if (typeof shown === 'string') {
+      observed = undefined;
       return { kind: 'unknown', why: shown };
     }
-    // Use hrtime rather than `clock`. hrtime reads CLOCK_MONOTONIC, which systemd also uses for its timestamps.
-    const state = stateFromProperties(shown, clock.now(), Number(process.hrtime.bigint() / 1_000_000n));
+    const state = stateOf(shown);
     const looked = state.kind === 'active' ? await processIdentity(state.pid) : undefined;
-    if (looked?.kind === 'running' && acts === before) observed = { state, atMs, process: looked.identity };
+    observed =
+      looked?.kind === 'running' && acts === before ? { shown, atMs, process: looked.identity } : undefined;
     return state;
   }
 
   /**
    * Returns the cached state if it is recent and the same etcd process is still running. Caching matters because one
-   * systemctl call uses as much CPU as an idle agent does in a second.
+   * systemctl call uses as much CPU as an idle agent does in several seconds.
    */
   async function observeCached(): Promise<ServiceState> {
     const atMs = clock.monotonicMs();
+    const known = observed;
     if (
-      observed !== undefined &&
-      atMs - observed.atMs <= observationAgeMsMax &&
-      (await isSameProcess(observed.process))
+      known !== undefined &&
+      atMs - known.atMs <= observationAgeMsMax &&
+      isStillRunning(known.process) &&
+      !(await looksMasked(atMs)) &&
+      observed === known
     )
-      return observed.state;
+      return stateOf(known.shown);
     observed = undefined;
     return observe();
+  }
+
+  /** Masking changes the state of a unit without affecting its process. A masked unit file is /dev/null or empty. */
+  async function looksMasked(atMs: number): Promise<boolean> {
+    if (atMs - maskCheckedMs < maskCheckMs) return false;
+    maskCheckedMs = atMs;
+    const found = await Promise.all(
+      [unitDirectory, runtimeUnitDirectory].map((each) =>
+        files.stat(join(each, name)).catch(() => undefined),
+      ),
+    );
+    return found.some((status) => status === undefined || ('size' in status && status.size === 0));
   }
 
   async function enable(): Promise<void> {
