@@ -2,7 +2,7 @@
  * A read cache for files and directories that are polled every second but rarely change. Entries are revalidated with a
  * stat call, which costs about a tenth as much as a read.
  */
-import type { Clock, FileStatus, Files } from '@etcd-agent/platform';
+import { type Clock, FileError, type FileStatus, type Files } from '@etcd-agent/platform';
 
 /**
  * A file is cached only once it has been unchanged for this long. Some file systems have one-second timestamp
@@ -19,7 +19,9 @@ export type ReadCache = Map<string, { readonly state: string; readonly value: un
 export function withReadCache(files: Files, clock: Pick<Clock, 'now'>, known: ReadCache = new Map()): Files {
   async function kept<T>(how: string, path: string, read: () => Promise<T>): Promise<T> {
     const key = `${how} ${path}`;
-    const state = fileChangeTag(await files.stat(path), clock);
+    const status = await files.stat(path);
+    if (status.kind === 'missing') throw new FileError('read', path, 'ENOENT', 'no such file or directory');
+    const state = fileChangeTag(status, clock);
     const before = known.get(key);
     if (state !== undefined && before?.state === state) return before.value as T;
     const value = await read();

@@ -62,8 +62,10 @@ export interface Files {
   /**
    * Reads up to `bytes` bytes starting at `offset`. Returns fewer bytes, possibly none, if it reaches the end of the
    * file.
+   * @param reused a buffer of at least `bytes` bytes, which the result may share. Allocating one for each read would
+   * trigger a full garbage collection every few megabytes.
    */
-  readRange(path: string, offset: number, bytes: number): Promise<Uint8Array>;
+  readRange(path: string, offset: number, bytes: number, reused?: Uint8Array): Promise<Uint8Array>;
   /** Reads at most the last `bytes` bytes of the file as UTF-8, without splitting a multi-byte character. */
   readTail(path: string, bytes: number): Promise<string>;
   /** True if an entry of any type exists at the path. Throws if permission is denied. */

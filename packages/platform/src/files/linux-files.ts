@@ -2,7 +2,7 @@
  * The Linux implementation of the `Files` interface. For crash safety, a method that modifies a file syncs both the
  * file and its parent directory before it returns. Do not reorder the system calls.
  */
-import { constants, type Stats } from 'node:fs';
+import { constants, lstat as lstatCallback, type Stats } from 'node:fs';
 import {
   type FileHandle,
   link,
@@ -24,6 +24,7 @@ import { removeTree, usedBytes } from './file-tree.js';
 import type { FileStatus, Files, WriteOptions } from './files.js';
 import { measureFsync } from './fsync-latency.js';
 import { nearestExisting } from './nearest-existing.js';
+import { readInto } from './read-into.js';
 import { syncDirectory } from './sync-directory.js';
 import { removeStaleTemporaries, temporaryPath } from './temporary-file.js';
 
@@ -41,7 +42,12 @@ export const linuxFiles: Files = {
       return head.toString('utf8');
     }),
   readHead: (path, bytes) => asFileError('read', path, () => readUpTo(path, bytes)),
-  readRange: (path, offset, bytes) => asFileError('read', path, () => readRange(path, () => offset, bytes)),
+  readRange: (path, offset, bytes, reused) =>
+    asFileError('read', path, () =>
+      reused === undefined
+        ? readRange(path, () => offset, bytes)
+        : readInto(path, offset, reused.subarray(0, bytes)),
+    ),
   readTail: (path, bytes) =>
     asFileError('read', path, async () =>
       textTail(await readRange(path, (size) => Math.max(size - bytes, 0), bytes), bytes),
@@ -86,7 +92,8 @@ export const linuxFiles: Files = {
   usedBytes: (path) => asFileError('measure', path, () => usedBytes(path)),
   freeBytes: (path) =>
     asFileError('measure free space at', path, async () => {
-      const volume = await statfs(await nearestExisting(path));
+      const volume =
+        (await statfs(path).catch(missingAsUndefined)) ?? (await statfs(await nearestExisting(path)));
       return volume.bavail * volume.bsize;
     }),
   measureFsync: (directory) =>
@@ -284,6 +291,11 @@ async function readRange(path: string, from: (size: number) => number, bytes: nu
   }
 }
 
-async function entryAt(path: string): Promise<Stats | undefined> {
-  return lstat(path).catch(missingAsUndefined);
+/** Uses the callback API, which costs less than fs/promises, especially for a missing file. The agent polls this. */
+function entryAt(path: string): Promise<Stats | undefined> {
+  return new Promise((resolve, reject) =>
+    lstatCallback(path, (error, entry) =>
+      error === null || error.code === 'ENOENT' || error.code === 'ENOTDIR' ? resolve(entry) : reject(error),
+    ),
+  );
 }

@@ -11,13 +11,19 @@ export class WalChecksum {
   private path = '';
   private offset = 0;
   private hash: Hash = createHash('sha1');
+  private readonly buffer = Buffer.allocUnsafe(chunkBytes);
 
   /** Returns the checksum of the bytes before `offset`. */
   async upTo(files: Files, path: string, offset: number): Promise<string> {
     if (path !== this.path || offset < this.offset)
       [this.path, this.offset, this.hash] = [path, 0, createHash('sha1')];
     while (this.offset < offset) {
-      const bytes = await files.readRange(path, this.offset, Math.min(chunkBytes, offset - this.offset));
+      const bytes = await files.readRange(
+        path,
+        this.offset,
+        Math.min(chunkBytes, offset - this.offset),
+        this.buffer,
+      );
       // Stop if the file ends before `offset`. The caller detects the truncation as a checksum mismatch.
       if (bytes.length === 0) break;
       this.hash.update(bytes);

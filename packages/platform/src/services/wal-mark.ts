@@ -135,8 +135,9 @@ async function identityOf(files: Files, dataDir: string): Promise<string> {
 async function writtenEnd(files: Files, path: string, from: number): Promise<number> {
   const status = await files.stat(path);
   const pages = 'size' in status ? Math.ceil(status.size / pageBytes) : 0;
+  const buffer = Buffer.allocUnsafe(pageBytes);
   const endIn = async (page: number) => {
-    const last = lastWritten(await files.readRange(path, page * pageBytes, pageBytes));
+    const last = lastWritten(await files.readRange(path, page * pageBytes, pageBytes, buffer));
     return last === undefined ? undefined : page * pageBytes + last + 1;
   };
   let written = Math.floor(from / pageBytes);
