@@ -26,7 +26,9 @@ import { runtime, runtimePin } from './runtime.mjs';
  * @returns {Promise<Parts>}
  */
 export async function partsOf({ program, isCompiled }, architecture, standIn) {
-  const bundle = await bundleProgram(program, 'node24');
+  // V8 keeps the source in memory for as long as the agent runs. Names are kept for stack traces.
+  const compact = program === 'agent' ? { minifyWhitespace: true, lineLimit: 500 } : {};
+  const bundle = await bundleProgram(program, 'node24', compact);
   const node =
     standIn === undefined ? await runtime(architecture) : { node: standIn, licence: join(root, 'LICENSE') };
   // Compiling runs the packaged Node.js, and a build must not depend on whether this machine can emulate arm64.
@@ -106,9 +108,10 @@ function launcher(product, files) {
         has('bundle/help.cjs') ? forHelp(run('bundle/help.cjs', [])) : '',
         run('bundle/main.cjs', product.nodeFlags),
       ];
+  const exported = (product.environment ?? []).map((each) => `export ${each}\n`);
   return `#!/bin/sh
 unset NODE_OPTIONS NODE_PATH
-${lines.join('')}
+${exported.join('')}${lines.join('')}
 `;
 }
 

@@ -39,8 +39,19 @@ const agent = {
     { from: 'packaging/etcd-agent/agent.yaml', path: '/etc/etcd-agent/agent.yaml', configuration: true },
   ],
   // An agent is mostly idle, so the optimizing compiler, a growing heap and V8's helper threads cost more than they save.
-  // Maglev stays enabled, because the WAL scan needs it.
-  nodeFlags: ['--no-opt', '--optimize-for-size', '--single-threaded', '--v8-pool-size=1'],
+  // Maglev stays enabled, because the WAL scan needs it, but compiles only code that is as busy as that scan.
+  nodeFlags: [
+    '--no-opt',
+    '--optimize-for-size',
+    '--single-threaded',
+    '--v8-pool-size=1',
+    '--invocation-count-for-maglev=10000',
+    // Discard code that is no longer used, such as that of a bootstrap. V8 never discards Sparkplug's code.
+    '--no-sparkplug',
+    '--bytecode-old-age=2',
+  ],
+  // By default, glibc keeps a separate heap for each thread.
+  environment: ['MALLOC_ARENA_MAX=1'],
   isCompiled: false,
   scripts: {
     deb: ['postinst', 'prerm', 'postrm'],

@@ -18,12 +18,13 @@ const banner = "'use strict';\nconst urlOfBundle = require('node:url').pathToFil
  * Bundles `agent` or `coordinator` from its dist, with all that it uses. Nothing is written.
  * @param {'agent' | 'coordinator'} program
  * @param {string} target the oldest Node that it is to run on, as esbuild names it
+ * @param {import('esbuild').BuildOptions} [options] additional options for bundle/main.cjs
  * @returns {Promise<{ files: { path: string, contents: Uint8Array }[], libraries: string[] }>} files by their path in the
  *   program's own folder, bundle/main.cjs the last; `libraries`: folders of all npm packages of which something is inside
  * @throws {Failure} with esbuild's message
  */
-export async function bundleProgram(program, target) {
-  const main = await bundleEntry(program, 'main', target, { plugins: [withoutAge] });
+export async function bundleProgram(program, target, options = {}) {
+  const main = await bundleEntry(program, 'main', target, { ...options, plugins: [withoutAge] });
   const age = await bundleEntry(program, 'age', target, {
     entryPoints: [createRequire(join(root, 'packages', 'offsite', 'package.json')).resolve('age-encryption')],
   });
