@@ -2,6 +2,7 @@
 import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describeOutcome, programs, root, runProgram, startProgram } from '../../support/programs.js';
 import { waitFor } from '../../support/wait.js';
 import { launchBrowser, openPage } from './browser.js';
@@ -18,6 +19,8 @@ try {
   await coordinator('playground', 'up', '--detach', ...dir);
   appendFileSync(topology, 'snapshots: { every: 1m }\n');
   await coordinator(...state, 'apply', '-f', topology, '--yes');
+  // etcd refuses to add a member until its peers have been connected for 5 seconds.
+  await sleep(6_000);
   await coordinator('playground', 'break', 'follower', '--wipe', ...dir);
   await capture();
   process.stdout.write(`${target}\n`);
