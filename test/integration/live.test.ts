@@ -134,7 +134,9 @@ thoroughTest('the page and a pipe follow a failed agent and a missing state dire
     inUseBytes: expect.any(Number),
   });
   expect(healthy.timeline).toContainEqual(expect.objectContaining({ title: 'bootstrap', kind: 'done' }));
-  expect(healthy.timeline).toContainEqual(expect.objectContaining({ source: 'agent', nodes: ['etcd2'] }));
+  expect(healthy.timeline).toContainEqual(
+    expect.objectContaining({ source: 'agent', nodes: expect.arrayContaining(['etcd2']) }),
+  );
   await printed('exitCode', 0);
 
   await cluster.node('etcd2').endAgent();

@@ -69,7 +69,7 @@ export class Partitions {
             listenPort,
             targetPort,
             to: node.name,
-            whoDialled: (port) => this.whoDialled(port),
+            whoDialled: (port) => this.whoDialled(port, listenPort),
             mayPass: (sender, receiver) => !this.cuts.has(`${sender} ${receiver}`),
           }),
         );
@@ -80,9 +80,9 @@ export class Partitions {
   }
 
   /** The node whose agent or etcd has the socket; everything else is this test. */
-  private async whoDialled(port: number): Promise<string> {
+  private async whoDialled(port: number, listenPort: number): Promise<string> {
     for (let tries = 0; tries < 3; tries += 1) {
-      const inode = inodeOf(port);
+      const inode = inodeOf(port, listenPort);
       for (const node of inode === undefined ? [] : this.world.nodes) {
         const pids = [...(node.agentRuns ? [node.agentPid] : []), node.etcdPid() ?? []].flat();
         if (pids.some((pid) => hasSocket(pid, inode!))) return node.name;
@@ -102,13 +102,21 @@ exec ${etcd} "$@"
 `;
 }
 
-/** Inode of the socket with this local port on 127.0.0.1, as proc(5) lists it. */
-function inodeOf(port: number): string | undefined {
-  const local = `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')}`;
-  const line = readFileSync('/proc/net/tcp', 'utf8')
+/**
+ * The inode of the socket between these ports, as proc(5) lists it. The local port alone is ambiguous, because Linux uses
+ * it for other destinations as well, and lists closed connections with inode 0.
+ */
+function inodeOf(localPort: number, remotePort: number): string | undefined {
+  const hex = (port: number) => `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
+  return readFileSync('/proc/net/tcp', 'utf8')
     .split('\n')
-    .find((each) => each.trim().split(/\s+/)[1] === local);
-  return line?.trim().split(/\s+/)[9];
+    .map((line) => line.trim().split(/\s+/))
+    .find(
+      (fields) =>
+        fields[1] === `0100007F${hex(localPort)}` &&
+        fields[2]!.endsWith(hex(remotePort)) &&
+        fields[9] !== '0',
+    )?.[9];
 }
 
 function hasSocket(pid: number, inode: string): boolean {
