@@ -16,12 +16,12 @@ export {
   exporterLabel,
   proofsEqual,
 } from './enrolment/proof.js';
+export { logBytesMax } from './methods/node-methods.js';
 export {
   type AgentMethods,
   agentMethods,
   type EnrolmentMethods,
   enrolmentMethods,
-  logBytesMax,
 } from './methods.js';
 export { Fault, faultCodes, LinkError } from './rpc/faults.js';
 export { agentPortDefault, closeCodes, limits, linkPaths, metricsPaths, subprotocols } from './rpc/limits.js';

@@ -63,3 +63,6 @@ export const installResultSchema = z.strictObject({
   changed: z.boolean(),
 });
 export type InstallResult = z.infer<typeof installResultSchema>;
+
+/** Selects an etcd binary: the SHA-256 of an installed file, or `package` for the distribution's etcd. */
+export const etcdChoiceSchema = z.union([sha256Schema, z.literal('package')]);

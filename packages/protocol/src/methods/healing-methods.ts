@@ -1,0 +1,82 @@
+/** RPC methods for observing and steering repairs. */
+import * as z from 'zod';
+import { defineMethods } from '../rpc/method-table.js';
+import { diskReportSchema } from '../schemas/disk-report.js';
+import {
+  agentEventSchema,
+  eventsPageMax,
+  guardViewSchema,
+  healStatusSchema,
+  pauseSchema,
+  peerViewSchema,
+} from '../schemas/healing.js';
+import { hexIdSchema } from '../schemas/ids.js';
+import { rewrittenFileSchema } from '../schemas/rewritten-files.js';
+
+export const healingMethods = defineMethods({
+  /** Returns this agent's view of itself and its peers. Read-only and served from memory. */
+  'peer.view': { roles: ['coordinator', 'peer'], params: z.strictObject({}), result: peerViewSchema },
+  'heal.status': { roles: ['coordinator'], params: z.strictObject({}), result: healStatusSchema },
+  /**
+   * Pauses automatic repairs for a limited time. A repair in progress still completes if it has already removed the old
+   * member. The pause persists across agent restarts.
+   */
+  'heal.pause': { roles: ['coordinator'], params: pauseSchema, result: z.strictObject({}) },
+  'heal.resume': {
+    roles: ['coordinator'],
+    params: z.strictObject({ by: z.string().min(1).max(200) }),
+    result: z.strictObject({ wasPaused: z.boolean() }),
+  },
+  /** Lists the managed files that another program has rewritten or deleted in the last 24 hours. */
+  'files.rewritten': {
+    roles: ['coordinator'],
+    params: z.strictObject({}),
+    result: z.strictObject({ files: z.array(rewrittenFileSchema).max(100) }),
+  },
+  /** Returns events with a sequence number above `after`, oldest first. Pass 0 to start at the oldest retained event. */
+  'events.read': {
+    roles: ['coordinator'],
+    params: z.strictObject({ after: z.int().min(0), limit: z.int().min(1).max(eventsPageMax) }),
+    result: z.strictObject({
+      events: z.array(agentEventSchema).max(eventsPageMax),
+      /** The highest sequence number, or 0 if there are no events. */
+      newest: z.int().min(0),
+    }),
+  },
+  /**
+   * Removes a member whose host is permanently lost. The same safety checks apply as for automatic repairs. Call this
+   * on a node that runs a healthy voting member. If `dryRun` is true, only runs the checks and reports the results.
+   */
+  'member.remove': {
+    roles: ['coordinator'],
+    params: z.strictObject({ memberId: hexIdSchema, dryRun: z.boolean(), by: z.string().min(1).max(200) }),
+    result: z.strictObject({ guards: z.array(guardViewSchema).max(20), removed: z.boolean() }),
+  },
+  /**
+   * Asks the agent to replace the local etcd member, even if the member is healthy. The same safety checks apply as for
+   * automatic repairs. Returns once the request is accepted, without waiting for the replacement.
+   */
+  'member.replace': {
+    roles: ['coordinator'],
+    params: z.strictObject({ dryRun: z.boolean(), by: z.string().min(1).max(200) }),
+    result: z.strictObject({
+      guards: z.array(guardViewSchema).max(20),
+      steps: z.array(z.string()).max(20),
+      accepted: z.boolean(),
+    }),
+  },
+  /**
+   * Reports the state of this node's etcd data and the last known raft positions of the other members. Read-only; does
+   * not require quorum.
+   */
+  'disk.report': { roles: ['coordinator'], params: z.strictObject({}), result: diskReportSchema },
+  /**
+   * Tells the agent that the data directory is intentionally on a new, empty file system, for example because the disk
+   * was replaced.
+   */
+  'disk.accept': {
+    roles: ['coordinator'],
+    params: z.strictObject({ by: z.string().min(1).max(200) }),
+    result: z.strictObject({ fileSystem: z.string() }),
+  },
+});

@@ -1,0 +1,38 @@
+/** RPC methods for installing etcd. */
+import * as z from 'zod';
+import { defineMethods } from '../rpc/method-table.js';
+import { etcdFileBytesMax, etcdInstallationSchema, installResultSchema } from '../schemas/etcd-install.js';
+import { sha256Schema } from '../schemas/ids.js';
+import { pieceSchema, receivedSchema } from '../schemas/pieces.js';
+
+/** If set, the uploaded etcd is installed alongside the running one and is activated only by a later `etcd.restart`. */
+const forLaterSchema = z.literal(true).optional();
+
+export const installMethods = defineMethods({
+  /** Reports which etcd version is installed and which installation methods are available. */
+  'install.look': { roles: ['coordinator'], params: z.strictObject({}), result: etcdInstallationSchema },
+  /**
+   * Starts or resumes the upload of an etcd release. Returns the number of bytes already received; send the next chunk
+   * from that offset. Deletes any other uploads that were never installed. Fails if installation is not allowed or
+   * there is not enough disk space.
+   */
+  'install.begin': {
+    roles: ['coordinator'],
+    params: z.strictObject({
+      sha256: sha256Schema,
+      bytes: z.int().min(1).max(etcdFileBytesMax),
+      forLater: forLaterSchema,
+    }),
+    result: receivedSchema,
+  },
+  /** Appends a chunk to the upload and syncs it to disk before responding. A chunk with the wrong offset is ignored. */
+  'install.piece': { roles: ['coordinator'], params: pieceSchema, result: receivedSchema },
+  /** Verifies the uploaded release, then extracts and activates the etcd, etcdctl and etcdutl binaries. Idempotent. */
+  'install.file': {
+    roles: ['coordinator'],
+    params: z.strictObject({ sha256: sha256Schema, forLater: forLaterSchema }),
+    result: installResultSchema,
+  },
+  /** Installs the distribution's etcd package without starting etcd. Can take minutes. Idempotent. */
+  'install.package': { roles: ['coordinator'], params: z.strictObject({}), result: installResultSchema },
+});

@@ -1,0 +1,33 @@
+/** RPC methods for metrics and the webhook. */
+import * as z from 'zod';
+import { defineMethods } from '../rpc/method-table.js';
+import { instantSchema } from '../schemas/ids.js';
+import { revocationsSchema } from '../schemas/revocations.js';
+import { deliveryResultSchema, webhookConfigSchema, webhookStatusSchema } from '../schemas/webhook.js';
+
+export const monitoringMethods = defineMethods({
+  /** Stores the webhook's URL and credentials. Ignored unless the spec has `webhook`. No method returns them. */
+  'webhook.configure': {
+    roles: ['coordinator'],
+    params: z.strictObject({ config: webhookConfigSchema }),
+    result: z.strictObject({}),
+  },
+  'webhook.status': { roles: ['coordinator'], params: z.strictObject({}), result: webhookStatusSchema },
+  /** Posts a test message to the stored URL, without retrying. */
+  'webhook.test': { roles: ['coordinator'], params: z.strictObject({}), result: deliveryResultSchema },
+  /** Returns the agent's time and the serial numbers in its client revocation list. Used by peers that serve metrics. */
+  'peer.monitoring': {
+    roles: ['coordinator', 'peer'],
+    params: z.strictObject({}),
+    result: z.strictObject({ now: instantSchema, revoked: revocationsSchema.shape.etcd }),
+  },
+  /**
+   * Announces that an operator's command is changing the cluster, so that alerts can stay silent for `forMs`. Calling
+   * again with the same `id` renews the announcement, or ends it if `forMs` is 0. Healing is not affected.
+   */
+  'change.announce': {
+    roles: ['coordinator'],
+    params: z.strictObject({ id: z.uuid(), forMs: z.int().min(0).max(60_000) }),
+    result: z.strictObject({}),
+  },
+});

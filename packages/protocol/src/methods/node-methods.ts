@@ -1,0 +1,83 @@
+/** RPC methods for the agent and its spec, state and logs. */
+import * as z from 'zod';
+import { nameSchema } from '../enrolment/identity.js';
+import { defineMethods } from '../rpc/method-table.js';
+import { instantSchema } from '../schemas/ids.js';
+import { memberSpecSchema } from '../schemas/member-spec.js';
+import { nodeObservationSchema } from '../schemas/node-observation.js';
+
+/** `name:password` and a newline. */
+const etcdLoginSchema = z.strictObject({
+  login: z
+    .string()
+    .regex(/^[\w-]{1,64}:[!-~]{16,72}\n$/)
+    .nullable(),
+});
+
+/** Maximum bytes of log text per response. After JSON escaping, the response can be several times this size. */
+export const logBytesMax = 512 * 1024;
+
+export const nodeMethods = defineMethods({
+  /**
+   * Returns the agent's identity, version and spec generation. This is the coordinator's first call on every
+   * connection. Receiving the call proves that enrolment succeeded, so the agent also invalidates its join token.
+   */
+  'agent.hello': {
+    roles: ['coordinator'],
+    params: z.strictObject({ coordinatorVersion: z.string() }),
+    result: z.strictObject({
+      cluster: nameSchema,
+      node: nameSchema,
+      version: z.string(),
+      /** The agent's wall-clock time when it responded. */
+      now: instantSchema,
+      /** The highest spec generation that the agent has received, or 0 if no spec has been applied. */
+      generation: z.int().min(0),
+    }),
+  },
+  /** Returns the agent's feature level, which increases whenever a release adds a capability that the coordinator needs. */
+  'agent.level': {
+    roles: ['coordinator'],
+    params: z.strictObject({}),
+    result: z.strictObject({ level: z.int().min(3) }),
+  },
+  /**
+   * Returns the caller's source IP address as seen by this host. etcd checks this address against the SANs in the
+   * caller's peer certificate.
+   */
+  'peer.whoami': {
+    roles: ['coordinator', 'peer'],
+    params: z.strictObject({}),
+    result: z.strictObject({ node: nameSchema, sourceAddress: z.string() }),
+  },
+  /** Returns the host's current state. Pass `etcd: 'leave'` to skip querying etcd, which makes the call faster. */
+  'node.observe': {
+    roles: ['coordinator'],
+    params: z.strictObject({ etcd: z.enum(['ask', 'leave']).optional() }),
+    result: nodeObservationSchema,
+  },
+  /** Stores the etcd user and password with which the agent logs in if etcd denies a call. Null removes them. */
+  'login.set': { roles: ['coordinator'], params: etcdLoginSchema, result: z.strictObject({}) },
+  /** Returns the stored login, so that a coordinator can recover its own copy. */
+  'login.get': { roles: ['coordinator'], params: z.strictObject({}), result: etcdLoginSchema },
+  'spec.get': {
+    roles: ['coordinator'],
+    params: z.strictObject({}),
+    result: z.strictObject({ spec: memberSpecSchema.nullable() }),
+  },
+  /** Saves the node spec and uses it to generate `etcd.conf` and the systemd drop-in. Does not start etcd. Idempotent. */
+  'spec.apply': {
+    roles: ['coordinator'],
+    params: z.strictObject({ spec: memberSpecSchema }),
+    result: z.strictObject({ changed: z.boolean() }),
+  },
+  /**
+   * Returns the end of a log for inclusion in a bug report. Private keys and the contents of etcd requests are redacted
+   * before the log leaves the host.
+   */
+  'logs.read': {
+    roles: ['coordinator'],
+    params: z.strictObject({ of: z.enum(['agent', 'etcd']), bytesMax: z.int().min(1).max(logBytesMax) }),
+    result: z.strictObject({ text: z.string() }),
+  },
+});

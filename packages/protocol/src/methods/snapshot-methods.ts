@@ -1,0 +1,106 @@
+/** RPC methods for snapshots and their uploads. */
+import * as z from 'zod';
+import { defineMethods } from '../rpc/method-table.js';
+import { etcdChoiceSchema } from '../schemas/etcd-install.js';
+import { sha256Schema } from '../schemas/ids.js';
+import { pieceSchema, receivedSchema } from '../schemas/pieces.js';
+import {
+  destinationCheckSchema,
+  uploadConfigSchema,
+  uploadResultSchema,
+  uploadStatusSchema,
+} from '../schemas/s3.js';
+import {
+  snapshotBytesMax,
+  snapshotScheduleSchema,
+  storedSnapshotSchema,
+  storedSnapshotsMax,
+} from '../schemas/stored-snapshots.js';
+
+export const snapshotMethods = defineMethods({
+  /** Lists the snapshots stored on this host, oldest first. */
+  'snapshot.list': {
+    roles: ['coordinator'],
+    params: z.strictObject({}),
+    result: z.strictObject({
+      directory: z.string(),
+      freeBytes: z.int().min(0),
+      snapshots: z.array(storedSnapshotSchema).max(storedSnapshotsMax),
+      schedule: snapshotScheduleSchema.nullable(),
+    }),
+  },
+  /**
+   * Starts or resumes a snapshot upload (see `install.begin`). If the host already has the snapshot, `received` equals
+   * the snapshot's size.
+   */
+  'snapshot.begin': {
+    roles: ['coordinator'],
+    params: z.strictObject({ sha256: sha256Schema, bytes: z.int().min(1).max(snapshotBytesMax) }),
+    result: receivedSchema,
+  },
+  'snapshot.piece': { roles: ['coordinator'], params: pieceSchema, result: receivedSchema },
+  /**
+   * Verifies a snapshot's SHA-256 hash and its embedded checksum. A newly uploaded snapshot is then added to the host's
+   * stored snapshots. If `trial` is set, also runs a test restore in a temporary directory and reads the data back
+   * through etcd. The test takes minutes for a large snapshot. Idempotent.
+   */
+  'snapshot.verify': {
+    roles: ['coordinator'],
+    params: z.strictObject({ sha256: sha256Schema, trial: z.boolean() }),
+    result: storedSnapshotSchema,
+  },
+  /**
+   * Like `snapshot.verify`, but runs the test restore with a different etcd binary. The binary must already be
+   * installed.
+   */
+  'snapshot.verifyWith': {
+    roles: ['coordinator'],
+    params: z.strictObject({ sha256: sha256Schema, program: etcdChoiceSchema }),
+    result: storedSnapshotSchema,
+  },
+  /**
+   * Copies this node's database file and stores it as a snapshot, for use when etcd is not responding. Fails with
+   * `busy` while etcd is still writing to the file.
+   */
+  'snapshot.ofDatabase': { roles: ['coordinator'], params: z.strictObject({}), result: storedSnapshotSchema },
+  /**
+   * Creates a snapshot from the data directory that was quarantined by the given restore or undo operation. The agent
+   * starts etcd on a copy of the directory so that the snapshot includes every WAL entry; the original is not modified.
+   * Takes minutes for a large database.
+   */
+  'snapshot.ofOperation': {
+    roles: ['coordinator'],
+    params: z.strictObject({ operation: z.uuid() }),
+    result: storedSnapshotSchema,
+  },
+  /** Reads a chunk of a stored snapshot, starting at `offset`. Returns an empty chunk at the end of the file. */
+  'snapshot.read': {
+    roles: ['coordinator'],
+    params: z.strictObject({ sha256: sha256Schema, offset: z.int().min(0) }),
+    result: z.strictObject({ bytes: z.int().min(1), piece: pieceSchema }),
+  },
+  /**
+   * Deletes a snapshot that a coordinator uploaded to this host. Does not apply to scheduled snapshots, which the agent
+   * prunes automatically.
+   */
+  'snapshot.forget': {
+    roles: ['coordinator'],
+    params: z.strictObject({ sha256: sha256Schema }),
+    result: z.strictObject({ removed: z.boolean() }),
+  },
+  /** Tests a destination from this host by writing a small object. Stores nothing on the host. */
+  's3.check': {
+    roles: ['coordinator'],
+    params: z.strictObject({ config: uploadConfigSchema }),
+    result: destinationCheckSchema,
+  },
+  /** Stores the destination and its credentials. Ignored unless the spec has `s3`. No method returns the credentials. */
+  's3.configure': {
+    roles: ['coordinator'],
+    params: z.strictObject({ config: uploadConfigSchema }),
+    result: z.strictObject({}),
+  },
+  's3.status': { roles: ['coordinator'], params: z.strictObject({}), result: uploadStatusSchema },
+  /** Takes, verifies and uploads a snapshot now. It counts as a scheduled snapshot. Takes minutes for a large database. */
+  's3.upload': { roles: ['coordinator'], params: z.strictObject({}), result: uploadResultSchema },
+});
