@@ -184,6 +184,36 @@ test.skipIf(s3Missing)(s3Missing ? s3NotRun(format7) : format7, () => {
   expect(stdout).toContain('topology: 2\n');
 });
 
+test('format 8 opens with its monitor certificates and webhook, and the agent CA rotation completes', () => {
+  const stdout = runFixture(
+    8,
+    '3.5.30',
+    `
+    setpriv --pdeathsig KILL "$NODE" -e "http.createServer((q, a) => { console.log(q.url); a.end(); }).listen(9000, '127.0.0.1', () => console.log('ready'))" > posted 2>&1 &
+    timeout 60 sh -c 'until grep -qs ready posted; do sleep 0.2; done'
+    scrape() {
+      curl -sS -o metrics -w '%{http_code}' --connect-to ::127.0.0.1: --cacert "$COORDINATOR_STATE/ca/agent-ca.pem" \\
+        --cert $1/monitor.pem --key $1/monitor-key.pem https://etcd-agent.invalid:29706/metrics
+    }
+    echo "keys: $(eval "$(coordinator env)"; "$ETCDCTL" get key/ --prefix --print-value-only | xargs)"
+    echo "opened: kept $(scrape kept), revoked $(scrape revoked)"
+    coordinator webhook test
+    echo "posted to: $(sort -u posted | grep /)"
+    coordinator --state imported state import state.sealed --passphrase-file passphrase
+    cmp imported/ca/monitors.json "$COORDINATOR_STATE/ca/monitors.json"
+    coordinator snapshot verify snapshot.db
+    cp -r kept previous
+    coordinator monitoring export kept
+    coordinator certs rotate-ca --finish --yes
+    echo "rotated: kept $(scrape kept), previous $(scrape previous)"
+  `,
+  );
+  expect(stdout).toContain('keys: value-1 value-2 value-3\n');
+  expect(stdout).toContain('opened: kept 200, revoked 403\n');
+  expect(stdout).toContain('posted to: /fixture\n');
+  expect(stdout).toContain('rotated: kept 200, previous 401\n');
+});
+
 /** For fixtures 2 and 4. etcd uses the real clock, and its certificates last until 2116. */
 function dayAfterFixture() {
   return wrongClock(`${Math.round((Date.parse('2020-01-02T00:00:00Z') - Date.now()) / 1_000)}s`);
