@@ -25,22 +25,20 @@ export interface ReadFiles {
 export class NodeFiles {
   private last: ReadFiles | undefined;
 
-  constructor(private readonly host: AgentHost) {}
-
-  async read(spec: MemberSpec, nowMs: number): Promise<ReadFiles> {
+  async read(host: AgentHost, spec: MemberSpec, nowMs: number): Promise<ReadFiles> {
     const { last } = this;
     // Always reload the credentials, because the members may reject the old certificate after a renewal.
-    const credentials = await clientCredentials(this.host);
+    const credentials = await clientCredentials(host);
     const of = `${spec.generation} ${spec.memberId}`;
     const isDue = last === undefined || last.of !== of || nowMs - last.atMs >= readEveryMs;
     if (!isDue && last.files.kind === 'intact') return { ...last, credentials };
-    const stored = await storedPems(this.host);
+    const stored = await storedPems(host);
     const pems = asCompletePems(stored);
     this.last = {
       atMs: nowMs,
       of,
       credentials,
-      files: await filesFacts(this.host, spec, pems),
+      files: await filesFacts(host, spec, pems),
       certificatesExpiry: certificatesExpiry(pems),
     };
     return this.last;

@@ -7,7 +7,6 @@ import type { MemberSpec } from '@etcd-agent/protocol';
 import { withoutPeerPins } from '../certificates/current-certificate.js';
 import { awaitsTake } from '../certificates/replaced-coordinator.js';
 import type { AgentHost } from '../host/agent-host.js';
-import { withReadCache } from '../host/cached-files.js';
 import { pendingReplaceRequest } from '../host/memory.js';
 import type { StoredIdentity } from '../host/store.js';
 import { addressIsHere } from '../member/addresses.js';
@@ -39,6 +38,7 @@ import { dnsFacts, type NodeLookup } from './plan/dns-rules.js';
 import type { DataFacts, DiskCheck, ObservedState, OwnEtcd } from './plan/observed-state.js';
 import { isNearQuota } from './plan/quota-rules.js';
 import type { HealStep } from './plan/step.js';
+import { PollHosts } from './poll-hosts.js';
 import { RepairProgress } from './repair-progress.js';
 import type { ServedReads } from './served-reads.js';
 import { ServedVersion } from './served-version.js';
@@ -64,8 +64,7 @@ export class Observer {
   readonly maintenance: MaintenanceState;
   /** The etcd credentials that the latest observation used. */
   credentials: Credentials | undefined;
-  /** A wrapper around `host` that caches file reads. Used for files that are read on every poll but rarely change. */
-  private readonly watched: AgentHost;
+  private readonly pollHosts: PollHosts;
   private readonly clients: EtcdClients;
   private readonly dns: DnsWatch;
   private wasUnwanted = false;
@@ -74,7 +73,7 @@ export class Observer {
   private readonly keys: KeyComparison;
   private readonly service: ServiceHistory;
   private readonly log: LogCheck;
-  private readonly files: NodeFiles;
+  private readonly files = new NodeFiles();
   private readonly alarms = new AlarmReader();
   private readonly access = new AccessReader();
   private readonly progress: RepairProgress;
@@ -91,7 +90,7 @@ export class Observer {
     /** Called when the local etcd starts responding again. */
     onAnswer: () => void,
   ) {
-    this.watched = { ...host, files: withReadCache(host.files, host.clock) };
+    this.pollHosts = new PollHosts(host);
     this.clients = new EtcdClients(host);
     this.maintenance = new MaintenanceState(host);
     this.dns = new DnsWatch(host);
@@ -100,7 +99,6 @@ export class Observer {
     this.rows = new MemberRows(host);
     this.service = new ServiceHistory(host);
     this.log = new LogCheck(host, followedLog, observationHistory);
-    this.files = new NodeFiles(this.watched);
     this.progress = new RepairProgress(host);
     this.version = new ServedVersion(host);
     this.startedMs = host.clock.monotonicMs();
@@ -164,24 +162,32 @@ export class Observer {
 
   private async readStored(spec: MemberSpec, identity: StoredIdentity, { light }: ObservationMode) {
     const { heal, store, services } = this.host;
+    const watched = this.pollHosts.forPoll(light);
     const [memory, journal, record, { credentials }, state] = await Promise.all([
       heal.read(),
       heal.journal(),
       store.dataDirRecord(),
-      this.files.read(spec, this.nowMs),
-      // The agent never acts on a light poll: any problem that it finds is confirmed by a full one.
+      this.files.read(watched, spec, this.nowMs),
       light ? services.observeCached() : services.observe(),
     ]);
     // Ignore the repair journal if it predates the cluster's most recent bootstrap.
     const isOurs = journal?.bootstrapId === spec.cluster.bootstrapId;
-    const isReenrolled = await awaitsTake(this.watched, spec, identity);
-    return { memory, journal: isOurs ? journal : undefined, record, credentials, state, isReenrolled };
+    const isReenrolled = await awaitsTake(watched, spec, identity);
+    return {
+      memory,
+      journal: isOurs ? journal : undefined,
+      record,
+      credentials,
+      state,
+      isReenrolled,
+      watched,
+    };
   }
 
   private async askCluster(
     spec: MemberSpec,
     identity: StoredIdentity,
-    { credentials, journal, state, isReenrolled }: Stored,
+    { credentials, journal, state, isReenrolled, watched }: Stored,
     { light }: ObservationMode,
   ): Promise<Observation> {
     const { clock } = this.host;
@@ -193,7 +199,7 @@ export class Observer {
       clients: this.clients,
       question: this.question,
       locally: journal?.newId !== undefined,
-      ownEndpoint: await ownEndpoint(this.watched, spec),
+      ownEndpoint: await ownEndpoint(watched, spec),
       ownRuns: state.kind === 'active' || state.kind === 'activating',
       light,
     });
@@ -213,7 +219,7 @@ export class Observer {
   /** Combines local and cluster data into an `ObservedState`. The caller adds derived fields such as `durations`. */
   private async join(
     spec: MemberSpec,
-    { memory, journal, record, state, isReenrolled }: Stored,
+    { memory, journal, record, state, isReenrolled, watched }: Stored,
     observation: Observation,
     {
       nowMs,
@@ -224,8 +230,8 @@ export class Observer {
     const { dataDir } = spec.etcd;
     const service = await this.service.observe(state, spec, nowMs);
     const [data, files] = await Promise.all([
-      dataFacts(this.watched, spec, record, memory, journal !== undefined),
-      this.files.read(spec, nowMs),
+      dataFacts(watched, spec, record, memory, journal !== undefined),
+      this.files.read(watched, spec, nowMs),
     ]);
     if (service.kind === 'active') this.log.noteRunning(spec, nowMs);
     const cluster = deriveClusterFacts(spec, observation, await this.alarms.read(observation, nowMs));

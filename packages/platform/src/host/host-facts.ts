@@ -4,6 +4,7 @@
  * The systeminformation package is used only for memory statistics. Avoid its osInfo function: it runs `hostname -f`,
  * which blocks for many seconds if DNS is down (for example, after a power outage).
  */
+import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { availableParallelism, hostname, networkInterfaces, release, totalmem } from 'node:os';
 import { parseEnv } from 'node:util';
@@ -81,7 +82,12 @@ export function localAddresses(): readonly LocalAddress[] {
  * rejects.
  */
 export async function ioPressure(): Promise<IoPressure> {
-  return parseIoPressure(await readFile('/proc/pressure/io', 'utf8').catch(() => ''));
+  try {
+    // The agent polls this file. It involves no disk, and an asynchronous read would take five thread pool calls.
+    return parseIoPressure(readFileSync('/proc/pressure/io', 'utf8'));
+  } catch {
+    return { kind: 'unknown' };
+  }
 }
 
 /** Extracts the 10-second average from a /proc/pressure/io line such as `some avg10=1.53 avg60=… total=…`. */
