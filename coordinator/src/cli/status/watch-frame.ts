@@ -120,7 +120,7 @@ function databaseText({ database }: LiveNode): string {
 
 function problemLines({ runningCommand, partition, problems }: LiveCluster): string[] {
   return [
-    ...(runningCommand === null ? [] : [`coordinator ${runningCommand} is running; let it finish`]),
+    ...(runningCommand === null ? [] : [`running: ${runningCommand}; let it finish`]),
     ...(partition.length === 0
       ? []
       : [`network partition: ${partition.map((group) => group.join(', ')).join(' | ')}`]),
