@@ -66,9 +66,10 @@ export class AgentKnowledge {
   seePositions(): void {
     const { cluster } = this;
     for (const node of cluster.nodes) this.#forgetWithItsDisk(node);
-    for (const { node, memberId, disk, ready } of cluster.etcd.running()) {
-      if (memberId === undefined || disk === undefined || !ready || cluster.host(node).service.hanging)
-        continue;
+    for (const { node, memberId, disk, ready, defragmenting } of cluster.etcd.running()) {
+      // An agent records a position only after a successful read.
+      const serves = ready && !defragmenting && !cluster.host(node).service.hanging;
+      if (memberId === undefined || disk === undefined || !serves) continue;
       const { index } = disk.applied;
       for (const peer of this.#answering(node)) {
         const key = `${peer} ${memberId}`;
