@@ -10,7 +10,14 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { Bucket, listSnapshots, readDescription, stateKey, statePrefix } from '@etcd-agent/offsite';
+import {
+  Bucket,
+  listSnapshots,
+  parseStateKey,
+  readDescription,
+  stateKey,
+  statePrefix,
+} from '@etcd-agent/offsite';
 import { createAuthority } from '@etcd-agent/pki';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
@@ -57,8 +64,12 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
 
     const json = async (cluster: TestCluster, ...args: string[]) =>
       JSON.parse((await cluster.coordinator([...args, '-o', 'json'])).stdout) as Record<string, unknown>;
+    // The prefix can also hold the object with which the coordinator tests the bucket.
     const stateBackups = async () =>
-      (await bucket.list(statePrefix(bucket.destination, 'test'))).map(({ key }) => key).sort();
+      (await bucket.list(statePrefix(bucket.destination, 'test')))
+        .map(({ key }) => key)
+        .filter((key) => parseStateKey(key) !== undefined)
+        .sort();
     const issue = (cluster: TestCluster, name: string) =>
       cluster.coordinator(['certs', 'client', name, '--out', join(safe, name), ...(auth ? ['--cn'] : [])]);
 
