@@ -9,7 +9,7 @@ import { scratch } from './paths.mjs';
 import { step, warn } from './progress.mjs';
 
 /** What the tests run of etcd's own releases, by the name that each has among the suites. */
-export const testedReleases = { 'go-3.5': '3.5.36', 'go-3.6': '3.6.17', 'go-3.7': '3.7.4' };
+export const testedReleases = { 'go-3.5': '3.5.37', 'go-3.6': '3.6.18', 'go-3.7': '3.7.5' };
 
 /** What the newest of them asks for. */
 const goMin = { major: 1, minor: 26 };

@@ -33,7 +33,7 @@ function adoptKubeadm(lab: Lab): void {
   test('the hosts have no etcd binary, so take is refused until etcd install provides one', async () => {
     const { stderr } = await adoption.expect(6, ...adoption.adopt('take', '--yes'));
     expect(stderr).toContain('etcd install');
-    const { file, sha256 } = etcdArchive(adoption.operator.dir, '3.6.17');
+    const { file, sha256 } = etcdArchive(adoption.operator.dir, '3.6.18');
     adoption.edit('cluster.yaml', (topology) =>
       topology.setIn(['etcd', 'install'], { from: 'file', file, sha256 }),
     );

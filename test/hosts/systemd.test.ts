@@ -163,7 +163,7 @@ function tell(lab: Lab): void {
     }
 
     test('refuses ETCD_MEMORY_MLOCK, because etcd.service may not lock its database', async () => {
-      for (const host of lab.hosts) copyFileSync(etcdBinaries('3.6.17').etcd, host.path(etcd36));
+      for (const host of lab.hosts) copyFileSync(etcdBinaries('3.6.18').etcd, host.path(etcd36));
       await Promise.all(lab.hosts.map((host) => useBinary(host, etcd36)));
       const edited = join(runDir, 'mlock.yaml');
       writeFileSync(
@@ -174,7 +174,7 @@ function tell(lab: Lab): void {
       const { code, stderr } = await dryRun();
       expect(code, stderr).toBe(6);
       for (const host of lab.hosts) {
-        expect(stderr).toMatch(new RegExp(`${host.name}: etcd 3.6.17 .*mlock`));
+        expect(stderr).toMatch(new RegExp(`${host.name}: etcd 3.6.18 .*mlock`));
         await until('the cleanup', 60_000, async () => asExpected(await leftovers(host), ''));
       }
       expect(await lab.coordinator(['apply', '-f', topology])).toMatchObject({ code: 0 });
@@ -275,7 +275,7 @@ function tell(lab: Lab): void {
       expect(loaded.split('\n').filter((line) => /etcd.*(ignoring|Unknown)/.test(line))).toEqual([]);
     });
 
-    test.each(etcdVersions.filter((version) => !['3.4.23', '3.5.36'].includes(version)))(
+    test.each(etcdVersions.filter((version) => !['3.4.23', '3.5.37'].includes(version)))(
       'etcd %s works in the sandbox as well as that of the distribution',
       async (version) => {
         const [unit, directory] = [`etcd-${version}`, `${checkoutInHost}/.cache/etcd/${version}`];

@@ -71,7 +71,7 @@ function tell(lab: Lab): void {
   });
 
   test('the power of a host fails while its etcd changes over, and the same command goes on', async () => {
-    const { file, sha256 } = etcdArchive(runDir, '3.5.36');
+    const { file, sha256 } = etcdArchive(runDir, '3.5.37');
     await etcdWanted(lab, `{ from: file, file: "${file}", sha256: "${sha256}" }`);
     const running = upgrade();
     const first = await changesOver(lab.hosts);
@@ -85,7 +85,7 @@ function tell(lab: Lab): void {
     const again = await upgrade();
     expect(again.code, again.stderr).toBe(0);
     const { members } = await status();
-    expect(members.map(({ version }) => version)).toEqual(['3.5.36', '3.5.36', '3.5.36']);
+    expect(members.map(({ version }) => version)).toEqual(['3.5.37', '3.5.37', '3.5.37']);
     for (const host of lab.hosts) expect(await application!.missingOn(host), host.name).toEqual([]);
   });
 

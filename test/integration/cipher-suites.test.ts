@@ -15,7 +15,7 @@ const aes256 = 'TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384';
 const ecdsa = 'TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256';
 const opensslNames = { [aes128]: 'ECDHE-RSA-AES128-GCM-SHA256', [aes256]: 'ECDHE-RSA-AES256-GCM-SHA384' };
 const versions = thorough
-  ? (['3.3.25', '3.4.23', '3.5.36', '3.6.17', '3.7.4'] as const)
+  ? (['3.3.25', '3.4.23', '3.5.37', '3.6.18', '3.7.5'] as const)
   : [askedOr('3.4.23')];
 
 describe.each(versions)('etcd %s', (version) => {

@@ -24,8 +24,8 @@ const usual: Variant = ['require', askedOr('3.5.30')];
 const more: readonly Variant[] = [
   ['require', '3.3.25'],
   ['ignore', '3.5.16'],
-  ['ignore', '3.6.17'],
-  ['require', '3.7.4'],
+  ['ignore', '3.6.18'],
+  ['require', '3.7.5'],
 ];
 const healing = '{ watch: 500ms, evidence: 500ms, stopped: 3s, removed: 3s, replace: 3s, hold: 0s }';
 const variants = [usual, ...more.filter(([, version]) => thorough && etcdVersions.includes(version))];

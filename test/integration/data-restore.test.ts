@@ -21,7 +21,7 @@ import { etcdCredentials, raiseAlarm } from '../worlds/loopback/etcd-access.js';
 type Variant = readonly [mode: 'require' | 'identify', version: EtcdVersion];
 const more: readonly Variant[] = [
   ['identify', '3.3.25'],
-  ['identify', '3.7.4'],
+  ['identify', '3.7.5'],
 ];
 const variants: readonly Variant[] = [
   ['require', askedOr('3.5.30')],

@@ -2,4 +2,4 @@
 import { askedOr } from '../support/index.js';
 import { tellProcessRows } from '../worlds/loopback/process-rows.js';
 
-tellProcessRows(askedOr('3.7.4'));
+tellProcessRows(askedOr('3.7.5'));

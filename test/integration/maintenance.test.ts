@@ -184,7 +184,7 @@ function closedWindow(): string {
 }
 
 const usual = askedOr('3.5.30');
-const others: readonly EtcdVersion[] = ['3.3.25', '3.4.23', '3.7.4'];
+const others: readonly EtcdVersion[] = ['3.3.25', '3.4.23', '3.7.5'];
 const versions = [
   usual,
   ...others.filter((each) => thorough && each !== usual && etcdVersions.includes(each)),

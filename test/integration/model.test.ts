@@ -134,8 +134,8 @@ async function randomSteps(version: EtcdVersion, seed: string, count: number): P
   return shown;
 }
 
-/** 3.5.36 has the rules of 3.5.30. */
-const compared = etcdVersions.filter((version) => thorough || version !== '3.5.36');
+/** 3.5.37 has the rules of 3.5.30. */
+const compared = etcdVersions.filter((version) => thorough || version !== '3.5.37');
 
 describe.concurrent.each(compared)('etcd %s and its model', (version) => {
   const role = version === '3.3.25' ? 'voter' : 'learner';

@@ -14,7 +14,7 @@ let node: TestNode;
 let original: string;
 
 beforeAll(async () => {
-  cluster = await testCluster({ version: '3.6.17', nodes: 1 });
+  cluster = await testCluster({ version: '3.6.18', nodes: 1 });
   node = cluster.node('etcd0');
   original = readFileSync(cluster.topologyFile, 'utf8');
   await cluster.prepare();
@@ -41,7 +41,7 @@ const metricsAt = (port: number) => `options: { ETCD_LISTEN_METRICS_URLS: "http:
 
 describe('bootstrap', () => {
   test.each([
-    ['options: { ETCD_LOG_LEVEL: verbose }', /etcd0: etcd 3.6.17 exited: .*verbose/],
+    ['options: { ETCD_LOG_LEVEL: verbose }', /etcd0: etcd 3.6.18 exited: .*verbose/],
     ['options: { ETCD_MAX_TXN_OPS: 0 }', /etcd0: .*grant the lock.*: .*too many operations/],
     ['quotaBackendBytes: 8192', /etcd0: .*write a key: .*database space exceeded/],
     ['maxRequestBytes: 32', /etcd0: maxRequestBytes 32/],
@@ -60,7 +60,7 @@ describe('bootstrap', () => {
     expect(leftovers()).toEqual([]);
   });
 
-  test.each(['3.3.25', '3.4.23', '3.5.36', '3.7.4'] as const)(
+  test.each(['3.3.25', '3.4.23', '3.5.37', '3.7.5'] as const)(
     'rehearses good settings on etcd %s',
     async (version) => {
       await useBinary(etcdBinaries(version).etcd);

@@ -20,8 +20,8 @@ import { HealingWorld } from '../worlds/loopback/healing-world.js';
 /** As far as the set-up could get them. */
 const paths = (
   [
-    ['3.5.36', '3.6.17', '3.7.4'],
-    ['3.3.25', '3.4.23', '3.5.36'],
+    ['3.5.37', '3.6.18', '3.7.5'],
+    ['3.3.25', '3.4.23', '3.5.37'],
   ] as const
 ).filter((path) => path.every((version) => etcdVersions.includes(version)));
 

@@ -26,11 +26,11 @@ const upgrade = (...words: string[]) => run('upgrade', '--snapshot', world.clust
 const versions = () => Promise.all(world.nodes.map(async (node) => (await world.status(node))?.version));
 const node = (at: number) => world.nodes[at]!;
 
-describe.runIf(has('3.4.23', '3.5.36'))('from etcd 3.4 to 3.5', () => {
+describe.runIf(has('3.4.23', '3.5.37'))('from etcd 3.4 to 3.5', () => {
   beforeAll(() => start('3.4.23'));
 
   test('authentication blocks the upgrade, in a dry run too, until it is disabled', async () => {
-    await applyVersion('3.5.36');
+    await applyVersion('3.5.37');
     expectEnd(await run('auth', 'enable', '--yes'), 0);
     for (const flag of ['--dry-run', '--yes'])
       expectEnd(await upgrade(flag), 6, 'nothing was changed', /next: .* auth disable/);
@@ -61,20 +61,20 @@ describe.runIf(has('3.4.23', '3.5.36'))('from etcd 3.4 to 3.5', () => {
   test('upgrade moves members forward that crash on etcdctl auth status', async () => {
     await world.round(async () => {
       const env = { ...(await world.cluster.etcdctlVariables()), ETCDCTL_ENDPOINTS: node(0).clientURL };
-      await runProgram(etcdBinaries('3.5.36').etcdctl, ['auth', 'status'], { env });
+      await runProgram(etcdBinaries('3.5.37').etcdctl, ['auth', 'status'], { env });
       await waitFor('both old members to crash', async () => !(await versions()).includes('3.4.23'));
       expect((await run('status')).stderr.match(/^next: .*/m)?.[0]).toMatch(/ upgrade/);
       expectEnd(await upgrade('--yes'), 0);
     });
-    expect(await versions()).toEqual(['3.5.36', '3.5.36', '3.5.36']);
+    expect(await versions()).toEqual(['3.5.37', '3.5.37', '3.5.37']);
   });
 });
 
-describe.runIf(has('3.5.16', '3.5.36', '3.6.17'))('from etcd 3.5 to 3.6 and back', () => {
+describe.runIf(has('3.5.16', '3.5.37', '3.6.18'))('from etcd 3.5 to 3.6 and back', () => {
   beforeAll(() => start('3.5.16', 'options: { ETCD_EXPERIMENTAL_COMPACT_HASH_CHECK_ENABLED: true },'));
 
   test('a wrong member list in a database blocks the upgrade before any agent has reported it', async () => {
-    await applyVersion('3.6.17');
+    await applyVersion('3.6.18');
     await world.round(() => wipe(node(2), 'killed'), { repaired: [node(2)] });
     await node(0).endAgent();
     await node(0).startAgent();
@@ -82,9 +82,9 @@ describe.runIf(has('3.5.16', '3.5.36', '3.6.17'))('from etcd 3.5 to 3.6 and back
   });
 
   test('the advised patch release opens that gate', async () => {
-    await applyVersion('3.5.36');
+    await applyVersion('3.5.37');
     expectEnd(await upgrade('--yes'), 0);
-    await applyVersion('3.6.17');
+    await applyVersion('3.6.18');
     await waitFor(
       'the corrected member lists',
       async () => (await upgrade('--dry-run')).code === 0,
@@ -95,7 +95,7 @@ describe.runIf(has('3.5.16', '3.5.36', '3.6.17'))('from etcd 3.5 to 3.6 and back
 
   test('a renamed option changes with the binary of each member', async () => {
     await upgradeOnly(node(0));
-    expect(await versions()).toEqual(['3.6.17', '3.5.36', '3.5.36']);
+    expect(await versions()).toEqual(['3.6.18', '3.5.37', '3.5.37']);
     expect(world.nodes.map((each) => each.read('etc', 'etcd.conf')!.includes('EXPERIMENTAL'))).toEqual([
       false,
       true,
@@ -107,27 +107,27 @@ describe.runIf(has('3.5.16', '3.5.36', '3.6.17'))('from etcd 3.5 to 3.6 and back
     await upgradeOnly(node(1));
     const id = await world.memberId(node(2));
     await world.round(() => changeMembers(world.cluster, node(0), 'remove', id), { repaired: [node(2)] });
-    expect(await versions()).toEqual(['3.6.17', '3.6.17', '3.6.17']);
+    expect(await versions()).toEqual(['3.6.18', '3.6.18', '3.6.18']);
   });
 
   test('a member that is wiped during a downgrade rejoins, and the downgrade finishes', async () => {
-    await applyVersion('3.5.36');
+    await applyVersion('3.5.37');
     await upgradeOnly(node(0));
     await world.round(() => wipe(node(1), 'killed'), { repaired: [node(1)] });
     expectEnd(await upgrade('--yes'), 0);
-    expect(await versions()).toEqual(['3.5.36', '3.5.36', '3.5.36']);
+    expect(await versions()).toEqual(['3.5.37', '3.5.37', '3.5.37']);
   });
 });
 
-describe.runIf(thorough && has('3.5.36', '3.6.17') && hasRelease('9bfa68d'))(
+describe.runIf(thorough && has('3.5.37', '3.6.18') && hasRelease('9bfa68d'))(
   'with the agent of the previous release',
   () => {
-    beforeAll(async () => start('3.5.36', '', (await releasedPrograms('9bfa68d')).agent));
+    beforeAll(async () => start('3.5.37', '', (await releasedPrograms('9bfa68d')).agent));
 
     test('the member list is read from a snapshot, and the upgrade proceeds', async () => {
-      await applyVersion('3.6.17');
+      await applyVersion('3.6.18');
       expectEnd(await upgrade('--yes'), 0);
-      expect(await versions()).toEqual(['3.6.17']);
+      expect(await versions()).toEqual(['3.6.18']);
     });
   },
 );

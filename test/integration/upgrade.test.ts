@@ -20,7 +20,7 @@ import { askV2 } from '../worlds/loopback/etcd-access.js';
 
 const from = '3.4.23';
 /** As far as the set-up could get them. */
-const path = (['3.5.30', '3.6.17', '3.7.4'] as const)
+const path = (['3.5.30', '3.6.18', '3.7.5'] as const)
   .filter((version) => etcdVersions.includes(version))
   .slice(0, thorough ? undefined : 1);
 
@@ -96,7 +96,7 @@ describe('a cluster that began with etcd 3.4', () => {
   }
 });
 
-const all = ['3.3.25', '3.4.23', '3.5.36', '3.6.17', '3.7.4'] as const;
+const all = ['3.3.25', '3.4.23', '3.5.37', '3.6.18', '3.7.5'] as const;
 
 test.skipIf(!all.every((version) => etcdVersions.includes(version)))(
   'coordinator upgrade takes what the package manager has installed, also after clients used the API of etcd 2',
@@ -120,7 +120,7 @@ test.skipIf(!all.every((version) => etcdVersions.includes(version)))(
       expect(outcome.code, describeOutcome(outcome)).toBe(0);
       expect((cluster.record() as unknown as { etcdVersion: string }).etcdVersion).toBe(version);
       // It is in the log until etcd 3.6 has to read that.
-      expect(outcome.stderr.includes('Truncate the raft logs')).toBe(version === '3.6.17');
+      expect(outcome.stderr.includes('Truncate the raft logs')).toBe(version === '3.6.18');
     }
   },
 );

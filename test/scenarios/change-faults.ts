@@ -14,7 +14,7 @@ export const changeScenarios: readonly Scenario[] = [
     name: 'an etcd that skips minor versions is not started when its host boots',
     nodes: 3,
     faults: [
-      { atMs: 0, fault: { kind: 'exchangeEtcd', on: 'follower', to: '3.7.4' } },
+      { atMs: 0, fault: { kind: 'exchangeEtcd', on: 'follower', to: '3.7.5' } },
       { atMs: 1_000, fault: { kind: 'powerCut', on: 'follower', forMs: 5_000 } },
     ],
     ends: { kind: 'waits', on: 'follower', rule: 'startEtcd' },

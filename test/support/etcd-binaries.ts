@@ -14,7 +14,7 @@ export interface EtcdBinaries {
   readonly etcdutl?: string;
 }
 
-const knownVersions = ['3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.5.36', '3.6.17', '3.7.4'] as const;
+const knownVersions = ['3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.5.37', '3.6.18', '3.7.5'] as const;
 export type EtcdVersion = (typeof knownVersions)[number];
 
 /**

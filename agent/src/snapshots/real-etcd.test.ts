@@ -135,7 +135,7 @@ class Source {
 }
 
 /** Only the versions that the test setup was able to install. */
-const versions = ['3.3.25', '3.4.23', '3.5.30', '3.6.17', '3.7.4'].filter((version) =>
+const versions = ['3.3.25', '3.4.23', '3.5.30', '3.6.18', '3.7.5'].filter((version) =>
   existsSync(join(programs, version)),
 );
 

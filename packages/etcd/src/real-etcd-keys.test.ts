@@ -31,7 +31,7 @@ const odd = [
   '2f657463642d6167656e7430',
 ].map((hex) => Buffer.from(hex, 'hex'));
 
-describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', '3.7.4'))(
+describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', '3.7.5'))(
   'the keys of real etcd %s',
   (version) => {
     let members: RealMember[] = [];

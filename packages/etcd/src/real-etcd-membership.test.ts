@@ -25,7 +25,7 @@ afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 // The tests for each version run in sequence on one cluster, in the order of a repair. Tests that need etcd's
 // five-second health interval to pass come late, so the others use the waiting time.
-describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', '3.7.4'))(
+describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', '3.7.5'))(
   'the membership of real etcd %s',
   (text) => {
     const { learners } = featuresOf(parseEtcdVersion(text)!);

@@ -33,7 +33,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', '3.7.4'))(
+describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', '3.7.5'))(
   'three members of real etcd %s',
   (text) => {
     const processes: EtcdProcess[] = [];
@@ -241,7 +241,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
 
 describe('what a real etcd makes of a wrong environment', () => {
   it('an unknown variable is complained of in words that the tests above look for', async () => {
-    for (const text of presentVersions('3.3.25', '3.4.23', '3.5.30', '3.7.4')) {
+    for (const text of presentVersions('3.3.25', '3.4.23', '3.5.30', '3.7.5')) {
       const process = new EtcdProcess(etcdBinary(text), { ETCD_NONSENSE: 'x', ETCD_DATA_DIR: '/dev/null/x' });
       try {
         await expect.poll(() => process.log, { timeout: 20_000 }).toMatch(complaint);
@@ -252,7 +252,7 @@ describe('what a real etcd makes of a wrong environment', () => {
   });
 
   it('an option given as flag and variable ends etcd from 3.4 on, as the version table has it', async () => {
-    for (const text of presentVersions('3.4.23', '3.5.30', '3.6.17', '3.7.4')) {
+    for (const text of presentVersions('3.4.23', '3.5.30', '3.6.18', '3.7.5')) {
       expect(featuresOf(parseEtcdVersion(text)!).flagAndVariable).toBe('exits');
       const process = new EtcdProcess(etcdBinary(text), { ETCD_NAME: 'a' }, ['--name', 'b']);
       try {
@@ -265,7 +265,7 @@ describe('what a real etcd makes of a wrong environment', () => {
   });
 
   it('variables of experiments, and flags of the v2 API, are known or not as the version table has it', async () => {
-    for (const text of presentVersions('3.4.23', '3.5.30', '3.6.17', '3.7.4')) {
+    for (const text of presentVersions('3.4.23', '3.5.30', '3.6.18', '3.7.5')) {
       const { experimentalPrefix, v2Api } = featuresOf(parseEtcdVersion(text)!);
       const variable = { ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK: 'true', ETCD_DATA_DIR: '/dev/null/x' };
       const flags = ['--enable-v2=false', '--data-dir', '/dev/null/x'];

@@ -35,7 +35,7 @@ export const kubeadmPhase = (host: Host, ...phase: string[]) =>
 export const kubeadm: Layout = async (lab) => {
   if (!installKubeadm()) throw new Error('kubeadm is not available');
   await onAll(lab, async (host) => {
-    await replaceEtcd(host, '3.6.17', `${imageRoot}/usr/local/bin`);
+    await replaceEtcd(host, '3.6.18', `${imageRoot}/usr/local/bin`);
     await host.must('userdel', 'etcd');
     copyToHost(host, program, '/usr/bin/kubeadm');
     installKubeletStandIn(host);

@@ -45,7 +45,7 @@ export const pigsty: Layout = async (lab) => {
   const leaf = (name: string, ...names: string[]) =>
     createLeaf(ca, join(pkiDir, name), `/O=pigsty/CN=${name}`, [`DNS:${name}`, ...names]);
   const [server] = await onAll(lab, async (host) => {
-    await replaceEtcd(host, '3.6.17', '/usr/bin');
+    await replaceEtcd(host, '3.6.18', '/usr/bin');
     const files = await leaf(memberName(host), 'DNS:localhost', 'IP:127.0.0.1', `IP:${host.address}`);
     copyToHost(host, files.cacert, '/etc/etcd/ca.crt');
     copyToHost(host, files.cert, '/etc/etcd/server.crt');

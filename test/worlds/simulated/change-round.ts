@@ -8,7 +8,7 @@ const next: Readonly<Record<string, string>> = {
   '3.3.25': '3.4.23',
   '3.4.23': '3.5.30',
   '3.5.16': '3.5.30',
-  '3.5.30': '3.6.17',
+  '3.5.30': '3.6.18',
 };
 /** A change that nothing disturbs is over by then. */
 const changeMs = 12_000;
