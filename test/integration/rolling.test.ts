@@ -2,9 +2,20 @@
 import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { askedOr, describeOutcome, expectEnd, mountSmall, type TestNode, waitFor } from '../support/index.js';
+import {
+  askedOr,
+  describeOutcome,
+  expectEnd,
+  kill,
+  mountSmall,
+  type TestNode,
+  waitFor,
+} from '../support/index.js';
+import { etcdctl } from '../worlds/loopback/etcd-access.js';
 import { hang } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
+import { StreamClient } from '../worlds/loopback/stream-client.js';
+import { Writer } from '../worlds/loopback/writer.js';
 
 describe('a running cluster of three', () => {
   let world: HealingWorld;
@@ -59,6 +70,35 @@ describe('a running cluster of three', () => {
     expect(everywhere('ETCD_SNAPSHOT_COUNT')).toEqual(['5000', '5000', '5000']);
     expect(everywhere('ETCD_MAX_TXN_OPS')).toEqual(['256', '256', '256']);
     expect(await pending()).toEqual([]);
+  });
+
+  test('the stream client reports the expired leases and missed events behind a stalled member', async () => {
+    const { cluster } = world;
+    const [stalled, other] = (await world.followers()) as [TestNode, TestNode];
+    const writer = await Writer.start(cluster, 'stalled/');
+    const endpoints = [stalled.clientURL];
+    const streams = await StreamClient.start(cluster, writer, { ttlSeconds: 3, endpoints: () => endpoints });
+    const pid = stalled.etcdPid()!;
+    // The agent would restart the member, which closes its connections.
+    stalled.pauseAgent();
+    hang(stalled);
+    try {
+      const hasNoLease = async () => (await etcdctl(cluster, other, ['lease', 'list'])).includes('found 0');
+      await waitFor('the leases to expire', hasNoLease, 60_000, 500);
+      await writer.waitForWrites(3);
+      const { revision } = await waitFor('a status', () => world.status(other));
+      await etcdctl(cluster, other, ['compact', revision]);
+      endpoints.push(other.clientURL);
+      expect((await streams.stop()).problems).toEqual([
+        '3 of 3 leases of 3 s expired',
+        expect.stringMatching(/^the watch missed \d+ writes because its revision was compacted/),
+      ]);
+    } finally {
+      kill(pid, 'SIGCONT');
+      stalled.resumeAgent();
+      await Promise.all([streams.close(), writer.stop()]);
+    }
+    await world.whole(60_000);
   });
 
   test('says what is to do and what etcd refuses before anything is changed', async () => {
@@ -129,7 +169,7 @@ describe('a running cluster of three', () => {
   test('restarts members in turn, the canary first, and not while one is down', async () => {
     const pids = world.cluster.etcdPids();
     const canary = await world.leader();
-    await world.round(async () => {
+    await world.roundWithoutOutage(async () => {
       const outcome = await world.cluster.must([
         ...['restart', '--yes', '--canary', canary.name, '--soak', '2s', '-o', 'json'],
       ]);

@@ -18,6 +18,7 @@ import {
 import { eventLines, journalOf, newestEvent, quarantinesOn, repairsOf } from './agent-record.js';
 import { expectNoRejections, quorumLossesDuring } from './availability.js';
 import { etcdCredentials, etcdctl } from './etcd-access.js';
+import { StreamClient } from './stream-client.js';
 import { Writer, type Written } from './writer.js';
 
 /** Short, so that a test does not wait; `hold: 0s` lets one node be repaired again and again. */
@@ -279,11 +280,23 @@ export class HealingWorld {
     }
   }
 
-  /** A round in which a quorum stays in service and no member rejects the client. Elections are allowed. */
+  /**
+   * A round in which a quorum stays in service, no member rejects the client, no lease expires and a watch misses no write.
+   * Elections are allowed.
+   */
   async roundWithoutOutage(change: (writer: Writer) => Promise<void>, ends: RoundEnd = {}): Promise<Round> {
-    const round = await this.round((writer) => this.expectQuorumDuring(() => change(writer)), ends);
-    expectNoRejections(round.written);
-    return round;
+    let streams: StreamClient | undefined;
+    try {
+      const round = await this.round(async (writer) => {
+        streams = await StreamClient.start(this.cluster, writer);
+        await this.expectQuorumDuring(() => change(writer));
+      }, ends);
+      expectNoRejections(round.written);
+      expect((await streams!.stop()).problems, `clients noticed the change\n${this.told()}`).toEqual([]);
+      return round;
+    } finally {
+      await streams?.close();
+    }
   }
 
   async expectQuorumDuring(change: () => Promise<void>): Promise<void> {

@@ -28,7 +28,7 @@ export interface Written {
 }
 
 export class Writer {
-  private readonly acknowledged: string[] = [];
+  readonly acknowledged: string[] = [];
   private readonly acknowledgedAtMs: number[] = [];
   private unknown = 0;
   private readonly refusals: Record<string, number> = {};
