@@ -245,12 +245,16 @@ export function divergesWithAuth({ major, minor, patch }: EtcdVersion): boolean 
   return ['3.4.20', '3.4.21', '3.5.5'].includes(`${major}.${minor}.${patch}`);
 }
 
+/**
+ * Before 3.5.37, an active alarm disables permission checks. Before 3.5.37, 3.6.18 and 3.7.5, an empty range end
+ * selects all later keys, although only the first is checked. No 3.4 release has either fix.
+ */
 const authFloors: typeof upgradeFloors = {
-  '3.3': '3.4.42',
-  '3.4': '3.4.42',
-  '3.5': '3.5.33',
-  '3.6': '3.6.14',
-  '3.7': '3.7.1',
+  '3.3': '3.5.37',
+  '3.4': '3.5.37',
+  '3.5': '3.5.37',
+  '3.6': '3.6.18',
+  '3.7': '3.7.5',
 };
 
 /** Returns the release that fixes this version's known authorization vulnerabilities, or undefined if there are none. */

@@ -50,10 +50,10 @@ it.each(['3.4.20', '3.4.21', '3.5.5'])('refuses on etcd %s, but can disable', (v
 });
 
 it.each([
-  ['3.4.41', '3.4.42'],
-  ['3.5.32', '3.5.33'],
-  ['3.6.13', '3.6.14'],
-  ['3.7.0', '3.7.1'],
+  ['3.4.45', '3.5.37'],
+  ['3.5.36', '3.5.37'],
+  ['3.6.17', '3.6.18'],
+  ['3.7.4', '3.7.5'],
 ])('warns about the role checks of etcd %s, but not %s', (version, fixed) => {
   expect(planEnable(facts({}, version)).warnings).toEqual([expect.stringContaining(fixed)]);
   expect(planEnable(facts({}, fixed)).warnings).toEqual([]);
@@ -65,7 +65,7 @@ it('warns about the v2 API and about a company root', () => {
     etcd: { options: { ETCD_ENABLE_V2: 'true' } },
     pkiSettings: { own: { etcd: {} as OwnCa } },
   };
-  expect(planEnable(facts({ topology }, '3.5.36')).warnings.join()).toMatch(/v2 API.*common name root/);
+  expect(planEnable(facts({ topology }, '3.5.37')).warnings.join()).toMatch(/v2 API.*common name root/);
 });
 
 it('refuses if an agent has no client certificate', () => {
