@@ -11,6 +11,11 @@ overrides:
   systeminformation: ^6.0.2
   ws: ^8.23.4
 
+patchedDependencies:
+  '@grpc/grpc-js@1.14.7':
+    hash: 5c8886c3f6096bc8f90d846d0325d671dc59e5c84307c33f73864cc4daa7a10f
+    path: patches/@grpc__grpc-js@1.14.7.patch
+
 importers:
 
   .:
@@ -1904,7 +1909,7 @@ snapshots:
   '@esbuild/win32-x64@0.27.7':
     optional: true
 
-  '@grpc/grpc-js@1.14.7':
+  '@grpc/grpc-js@1.14.7(patch_hash=5c8886c3f6096bc8f90d846d0325d671dc59e5c84307c33f73864cc4daa7a10f)':
     dependencies:
       '@grpc/proto-loader': 0.8.1
       '@js-sdsl/ordered-map': 4.4.2
@@ -2422,7 +2427,7 @@ snapshots:
 
   etcd3@1.1.2:
     dependencies:
-      '@grpc/grpc-js': 1.14.7
+      '@grpc/grpc-js': 1.14.7(patch_hash=5c8886c3f6096bc8f90d846d0325d671dc59e5c84307c33f73864cc4daa7a10f)
       '@grpc/proto-loader': 0.7.15
       bignumber.js: 9.3.1
       cockatiel: 3.2.1

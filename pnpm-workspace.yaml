@@ -18,3 +18,8 @@ overrides:
   protobufjs: ^7.5.5
   systeminformation: ^6.0.2
   ws: ^8.23.4
+
+# grpc-js sends an IP address as the TLS server name, which RFC 6066 forbids and Node.js 26 rejects. With the patch it sends
+# no name, and Node.js still verifies the certificate against the address.
+patchedDependencies:
+  "@grpc/grpc-js@1.14.7": patches/@grpc__grpc-js@1.14.7.patch

@@ -92,14 +92,11 @@ export function contentsOf(product, format, release, { bundle, node, commands })
   return entries.sort((a, b) => (a.path < b.path ? -1 : 1));
 }
 
-/**
- * The host's own Node is not asked for, and what somebody has set for it is not meant for this one. grpc-js passes an IP
- * address as TLS server name, which Node remarks on (DEP0123); an operator could do nothing about the remark.
- */
+/** The host's own Node is not asked for, and what somebody has set for it is not meant for this one. */
 function launcher(product, files) {
   const folder = folderOf(product);
   const run = (bundle, flags) =>
-    `exec ${[`${folder}/bin/node`, ...flags, '--disable-warning=DEP0123'].join(' ')} ${folder}/${bundle} "$@"`;
+    `exec ${[`${folder}/bin/node`, ...flags].join(' ')} ${folder}/${bundle} "$@"`;
   const has = (name) => files.some(({ path }) => path === name);
   const start = (flags) => run('bundle/start.cjs', flags);
   const lines = has('bundle/start.cjs')

@@ -55,7 +55,7 @@ function put(path, contents, mode = 0o644) {
   chmodSync(file, mode);
 }
 
-/** Old syntax: an old Node must be able to say that it is too old. grpc-js makes Node print DEP0123, which tells an operator nothing. */
+/** Old syntax: an old Node must be able to say that it is too old. */
 function launcher(program) {
   const { engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   const [major, minor] = engines.node.replace('>=', '').split('.');
@@ -65,10 +65,6 @@ if (found[0] < ${major} || (found[0] === ${major} && found[1] < ${minor})) {
   console.error('error: Node.js ${major}.${minor} or later is required; found ' + process.version);
   process.exit(1);
 }
-var emitWarning = process.emitWarning;
-process.emitWarning = function () {
-  if (Array.prototype.indexOf.call(arguments, 'DEP0123') === -1) emitWarning.apply(process, arguments);
-};
 require('../${program}/bundle/main.cjs');
 `;
 }

@@ -8,6 +8,6 @@ export function checkNode(version = process.versions.node) {
   throw new Failure({
     what: `Node ${version} is too old: this project needs Node 20.19 or newer`,
     where: process.execPath,
-    next: 'install a current Node 20 (or 22, 24), check with: node --version',
+    next: 'install a maintained Node.js release, then check it with: node --version',
   });
 }

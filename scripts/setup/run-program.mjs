@@ -8,7 +8,6 @@ import { root } from './paths.mjs';
 
 /** @param {'agent' | 'coordinator'} program */
 export async function runProgram(program) {
-  quietDeprecation();
   // Nobody has installed a checkout. Tests say that somebody has, by an empty one.
   process.env.COORDINATOR_CHECKOUT ??= root;
   const bundle = join(root, program, 'bundle', 'main.cjs');
@@ -21,17 +20,6 @@ export async function runProgram(program) {
 /** Perhaps: help.cjs itself finds out, and runs main.cjs where it was mistaken. The packages have the same list (packaging/contents.mjs). */
 function asksForHelp(words) {
   return words.length === 0 || words.some((word) => /^(help|-h|--help|-V|--version)$/.test(word));
-}
-
-/**
- * grpc-js passes an IP address as TLS server name, which Node remarks on once per process (DEP0123). The connection is
- * checked against the address all the same; an operator could do nothing about the remark.
- */
-function quietDeprecation() {
-  const { emitWarning } = process;
-  process.emitWarning = (warning, ...rest) => {
-    if (!rest.includes('DEP0123')) emitWarning.call(process, warning, ...rest);
-  };
 }
 
 /**

@@ -1,0 +1,32 @@
+/** Runs both programs on the oldest and the newest supported Node.js. The playground starts its agents with the same binary. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import {
+  etcdBinaries,
+  expectEnd,
+  programs,
+  root,
+  runProgram,
+  usualVersion,
+  workspace,
+} from '../support/index.js';
+import { nodeRelease } from '../support/node-release.js';
+
+const { engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+const oldest = `${engines.node.replace('>=', '')}.0`;
+
+test.each([oldest, '26.15.1'])(
+  'Node.js %s bootstraps a cluster and repairs a wiped member',
+  async (version) => {
+    const home = workspace('node');
+    // A deprecation is the advance notice of the next such failure, so it fails the test too.
+    const env = { ETCD_BIN: etcdBinaries(usualVersion).etcd, HOME: home, TMPDIR: home };
+    const args = ['--throw-deprecation', programs.coordinator, '-o', 'json', 'playground', 'demo'];
+    const outcome = await runProgram(await nodeRelease(version), args, { env });
+    expectEnd(outcome, 0, 'is a healthy voter');
+    const { fault, writes } = JSON.parse(outcome.stdout);
+    expect(fault.memberAfter).not.toBe(fault.memberBefore);
+    expect(writes).toMatchObject({ found: writes.acknowledged, missing: [] });
+  },
+);
