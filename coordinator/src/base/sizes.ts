@@ -1,5 +1,8 @@
 /** Parses and formats sizes such as `8GiB`, `8Gi`, `512 MiB` and `8GB`. Numeric values are in bytes. */
 
+/** The largest quota that `quota set` accepts. */
+export const quotaBytesMax = 16 * 1024 ** 3;
+
 const prefixes = ['K', 'M', 'G', 'T'];
 
 /**

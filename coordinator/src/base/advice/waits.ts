@@ -5,6 +5,7 @@
 import { upgradeFloors } from '@etcd-agent/etcd';
 import type { WaitCause, WaitRule } from '@etcd-agent/protocol';
 import { coordinator } from './coordinator.js';
+import { doubleQuota } from './double-quota.js';
 import { readdressAdvice } from './refusals/recovery.js';
 import type { AdviceContext, Row } from './row.js';
 import { shellWord } from './shell-word.js';
@@ -180,12 +181,15 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
   },
   noSpace: {
     cause: 'the database has reached its quota, so etcd is rejecting writes',
-    next: ({ evidence }) => [
-      `for recovery steps: ${coordinator()} alarm list`,
-      ...(evidence?.automatic !== false
-        ? []
-        : [`to let the agents reclaim space: ${applied('add "maintenance: { emergencyRetention: 1000 }"')}`]),
-    ],
+    next: ({ evidence }) =>
+      evidence?.automatic !== false
+        ? [`for recovery steps: ${coordinator()} alarm list`]
+        : [
+            `${coordinator()} compact   # discards the history of all keys`,
+            `${coordinator()} defrag`,
+            `${coordinator()} alarm disarm NOSPACE`,
+            `to let the agents reclaim space: ${applied('add "maintenance: { emergencyRetention: auto }"')}`,
+          ],
   },
   compactHistory: {
     cause: 'the database is near its quota, so the agents are compacting its history',
@@ -202,8 +206,8 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
     next: (about) => [
       ...largestPrefixes(about),
       `if the live keys are small, or after deleting some, discard all history: ${coordinator()} compact`,
-      `if history keeps filling the quota: ${applied('lower maintenance.emergencyRetention')}`,
-      `if you need all the data: ${coordinator()} quota set SIZE`,
+      `if history keeps filling the quota: ${applied('set maintenance.emergencyRetention to auto')}`,
+      raiseQuota(about),
     ],
   },
   hostSilent: {
@@ -347,14 +351,15 @@ export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
   },
   agents: {
     cause:
-      'automatic defragmentation needs every agent to be reachable and to have the current configuration',
+      'automatic defragmentation needs every agent to be reachable and to have the current configuration; during a NOSPACE alarm, a majority is enough',
     next: () => [
       `to see which agents are unreachable: ${coordinator()} status`,
       `if an agent missed a change: ${coordinator()} apply -f FILE`,
     ],
   },
   members: {
-    cause: 'automatic maintenance is waiting until every member is a healthy voter',
+    cause:
+      'automatic maintenance is waiting for a member that is unhealthy or joining; during a NOSPACE alarm, the wait is limited',
     next: () => [`to find the member: ${coordinator()} status`],
   },
   otherWork: { cause: "automatic maintenance is waiting for an operator's command to finish", next: watch },
@@ -363,9 +368,9 @@ export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
       'the database is near its quota, and the agents compact its history only if maintenance.emergencyRetention is set',
     next: (about) => [
       `to discard the history now: ${coordinator()} compact`,
-      `to let the agents do so: ${applied('set maintenance.emergencyRetention')}`,
+      `to let the agents do so: ${applied('set maintenance.emergencyRetention to auto')}`,
       ...largestPrefixes(about),
-      `if you need all the data: ${coordinator()} quota set SIZE`,
+      raiseQuota(about),
     ],
   },
   masked: {
@@ -492,3 +497,7 @@ export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
     next: (about) => [etcdSays(about), ...watch(about)],
   },
 };
+
+function raiseQuota({ evidence }: AdviceContext): string {
+  return `if you need all the data: ${doubleQuota(Number(evidence?.quotaBytes ?? 2 * 1024 ** 3))}`;
+}

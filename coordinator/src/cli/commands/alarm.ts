@@ -22,7 +22,7 @@ export async function alarmList({ stateDir }: CommandContext): Promise<View> {
         : `${alarmLineTable(lines)}\n\n${memberSizeTable(seen.members)}`,
     exit: lines.length === 0 ? 'ok' : 'degraded',
     notes: [
-      ...(has('NOSPACE') ? noSpaceSteps(cluster.topology.maintenance) : []),
+      ...(has('NOSPACE') ? noSpaceSteps(cluster.topology) : []),
       ...(has('CORRUPT') ? corruptSteps() : []),
     ],
   };
@@ -33,6 +33,7 @@ export async function alarmDisarm(context: CommandContext, type: string | undefi
   if (outcome.kind !== 'done') return noActiveAlarm(type);
   const { plan, observed, result: left } = outcome;
   const lines = alarmLines(plan, observed.state.members);
+  const down = observed.state.members.filter(({ healthy }) => !healthy).map(({ node }) => node);
   return {
     document: {
       kind: 'AlarmDisarm',
@@ -40,12 +41,17 @@ export async function alarmDisarm(context: CommandContext, type: string | undefi
       alarms: lines,
       left: alarmLines(left, observed.state.members),
     },
-    table: `${plan[0]!.type} is disarmed, and a test write succeeded on every member`,
+    table: `${plan[0]!.type} is disarmed, and a test write succeeded on every member${down.length === 0 ? '' : ` except ${down.join(', ')}`}`,
     exit: left.length === 0 ? 'ok' : 'degraded',
-    notes:
-      left.length === 0
+    notes: [
+      ...(left.length === 0
         ? []
-        : [`${left.map((alarm) => alarm.type).join(', ')} is still active: ${refusals.alarmActive().next}`],
+        : [`${left.map((alarm) => alarm.type).join(', ')} is still active: ${refusals.alarmActive().next}`]),
+      ...down.map(
+        (node) =>
+          `${node} is not healthy; if it returns with a full database, it raises the alarm again until it is defragmented`,
+      ),
+    ],
   };
 }
 

@@ -1,11 +1,12 @@
 /** Formats database sizes, quotas and alarms, including the steps to clear an alarm. */
 
-import { fullRatio } from '@etcd-agent/etcd';
+import { effectiveQuota, fullRatio } from '@etcd-agent/etcd';
 import { sizeText } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
+import { doubleQuota } from '../../base/advice/double-quota.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { AlarmLine, ClusterState, MemberState } from '../../cluster/core/plan/member-states.js';
-import type { MaintenanceSettings } from '../../store/topology/maintenance-settings.js';
+import type { Topology } from '../../store/topology/read.js';
 import { table } from './table.js';
 
 /** Warn when the database exceeds this fraction of the quota. The etcd maintainers recommend staying below this level. */
@@ -35,6 +36,7 @@ export function sizeNotes({ members, alarms }: ClusterState): string[] {
   const silent = members.filter(({ answers }) => !answers);
   const full = members.some((member) => ratioOf(member) >= fullRatio);
   const nearly = members.some((member) => ratioOf(member) >= warnRatio);
+  const bytes = Math.max(...members.map(({ quotaBytes = 0 }) => quotaBytes));
   const hasGaps = members.some(
     ({ fileBytes = 0, usedBytes = fileBytes }) =>
       fileBytes - usedBytes > Math.max(gapBytesMin, fileBytes * (1 - gapRatio)),
@@ -42,7 +44,7 @@ export function sizeNotes({ members, alarms }: ClusterState): string[] {
   return [
     ...silent.map(({ node, why }) => `${node} is not responding: ${why}`),
     ...(alarms.length > 0 ? [`an alarm is active: ${refusals.alarmActive().next}`] : []),
-    ...(full || nearly ? [`next: ${refusals.databaseFull().next}`] : []),
+    ...(full || nearly ? [`next: ${refusals.databaseFull({ bytes }).next}`] : []),
     ...(hasGaps && !full && !nearly ? [`next: ${coordinator()} defrag   # reclaims unused disk space`] : []),
   ];
 }
@@ -55,7 +57,7 @@ export function alarmLineTable(lines: readonly AlarmLine[]): string {
 }
 
 /** Returns the steps for clearing a NOSPACE alarm, in the order in which they must be run. */
-export function noSpaceSteps(maintenance: MaintenanceSettings): readonly string[] {
+export function noSpaceSteps({ etcd, maintenance }: Topology): readonly string[] {
   const steps: readonly (readonly [string, string])[] = [
     [
       `${coordinator()} data list`,
@@ -65,16 +67,16 @@ export function noSpaceSteps(maintenance: MaintenanceSettings): readonly string[
     [`${coordinator()} defrag`, 'shrink the database files, one member at a time'],
     [
       `${coordinator()} alarm disarm NOSPACE`,
-      'clear the alarm and test a write; every database must be below its quota',
+      'clear the alarm and test a write; every member that responds must be below its quota',
     ],
   ];
   const width = Math.max(...steps.map(([command]) => command.length));
   return [
     'etcd is rejecting all writes except deletions. To recover, run these commands in order:',
     ...steps.map(([command, what], index) => `  ${index + 1}. ${command.padEnd(width)}   ${what}`),
-    `If you need all the data: ${coordinator()} quota set SIZE, then step 4.`,
+    `If you need all the data: ${doubleQuota(effectiveQuota(etcd))}, then step 4.`,
     maintenance?.emergencyRetention === undefined
-      ? 'To let the agents run steps 2 to 4, add "maintenance: { emergencyRetention: 1000 }" to the topology.'
+      ? 'To let the agents run steps 2 to 4, add "maintenance: { emergencyRetention: auto }" to the topology.'
       : `The agents normally run steps 2 to 4 themselves. To see what they are waiting for: ${coordinator()} heal status`,
   ];
 }

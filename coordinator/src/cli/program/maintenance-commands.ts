@@ -119,7 +119,7 @@ export function maintenanceCommands(): void {
   command(
     alarm,
     'disarm [type]',
-    'disarm an alarm once its cause is fixed, then test a write on every member',
+    'disarm an alarm once its cause is fixed, then test a write on every healthy member',
   )
     // This command never prompts, but scripts pass --yes to every step of the NOSPACE procedure.
     .addOption(new Option('-y, --yes').hideHelp())

@@ -5,6 +5,7 @@ import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
+import { quotaBytesMax } from '../../base/sizes.js';
 import { requireBootstrappedRecord } from '../../cluster/core/finished-record.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { healthyMember } from '../../cluster/core/open-maintenance.js';
@@ -16,8 +17,6 @@ import { withQuota } from '../../store/topology/with-quota.js';
 import type { ApplyChange, ApplyObserved } from './apply-change.js';
 import { applyChange } from './apply-change.js';
 import { quotaBytesMin } from './plan/quota-minimum.js';
-
-const quotaBytesMax = 16 * 1024 ** 3;
 
 export function quotaChange(context: CommandContext, bytes: number): ApplyChange {
   const request = {

@@ -1,4 +1,4 @@
-/** Disarms alarms whose cause has been resolved, then verifies that every member accepts writes. */
+/** Disarms alarms whose cause has been resolved, then verifies that every healthy member accepts writes. */
 import { type Alarm, connectEtcd, ownKeyPrefix } from '@etcd-agent/etcd';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
@@ -41,7 +41,7 @@ export function disarmChange(
 }
 
 const stepOf = ({ type, memberId }: Alarm) => `disarm ${type} on member ${memberId}`;
-const writeStep = 'test a write through every member';
+const writeStep = 'test a write through every healthy member';
 
 async function observeAlarms(stateDir: string): Promise<Observed> {
   const maintenance = await openMaintenance(stateDir);
@@ -70,9 +70,9 @@ async function disarm(
   return (await observed.observe()).alarms;
 }
 
-/** Writes, reads back and deletes an internal test key through each member. */
+/** Writes, reads back and deletes an internal test key through each healthy member. */
 async function writeThroughAll({ credentials }: Maintenance, { members }: ClusterState): Promise<void> {
-  for (const { node, endpoint } of members) {
+  for (const { node, endpoint } of members.filter(({ healthy }) => healthy)) {
     const admin = await connectEtcd({ endpoint, ...credentials, deadlineMs: callMsMax });
     const key = `${ownKeyPrefix}disarm/${node}`;
     try {

@@ -23,8 +23,14 @@ export const keyRefusals = {
   restoreUsage: () => ({
     next: `${coordinator()} data restore PREFIX --from FILE\n${coordinator()} data restore PREFIX --revision N`,
   }),
-  revisionCompacted: ({ prefix, retention }: { prefix: string; retention?: number | undefined }) => ({
-    cause: `etcd discards its history up to the compacted revision${retention === undefined ? '' : `; when the database is near its quota, the agents keep only the last ${retention} revisions (maintenance.emergencyRetention)`}`,
+  revisionCompacted: ({
+    prefix,
+    retention,
+  }: {
+    prefix: string;
+    retention?: number | 'auto' | undefined;
+  }) => ({
+    cause: `etcd discards its history up to the compacted revision${retention === undefined ? '' : `; when the database is near its quota, the agents ${retention === 'auto' ? 'compact it' : `keep only the last ${retention} revisions`} (maintenance.emergencyRetention)`}`,
     next: `${coordinator()} snapshot list   # find a snapshot that has the keys\n${restoreCommand(prefix)} --from FILE`,
   }),
   revisionInFuture: ({ prefix }: { prefix: string }) => ({

@@ -1,6 +1,8 @@
 /** Advice for quota, alarm, compaction and defragmentation errors. */
+
 import { adviceOn } from '../advice.js';
 import { coordinator, sameCommand } from '../coordinator.js';
+import { doubleQuota } from '../double-quota.js';
 import type { AdviceContext } from '../row.js';
 
 export const spaceRefusals = {
@@ -9,8 +11,17 @@ export const spaceRefusals = {
       'the quota is too small for the data; it defaults to 2 GiB unless the topology sets etcd.quotaBackendBytes',
     next: `choose a larger quota, or shrink the database first: ${coordinator()} compact, then ${coordinator()} defrag`,
   }),
-  databaseFull: () => ({
-    next: `${coordinator()} compact, then ${coordinator()} defrag; if you need all the data: ${coordinator()} quota set SIZE`,
+  /** `bytes` is the current quota. */
+  databaseFull: ({ bytes }: { bytes: number }) => ({
+    next: `${coordinator()} compact, then ${coordinator()} defrag; if you need all the data: ${doubleQuota(bytes)}`,
+  }),
+  /** Advice shown if only some members are full, typically because they were down while the others were defragmented. */
+  membersFull: ({ nodes }: { nodes: readonly string[] }) => ({
+    next: `${coordinator()} defrag ${nodes.join(' ')}`,
+  }),
+  /** Advice shown if defragmentation did not free enough space. */
+  stillFull: ({ bytes }: { bytes: number }) => ({
+    next: `${doubleQuota(bytes)}   # the database is still full; alternatively, delete keys, compact and defragment again`,
   }),
   alarmActive: () => ({
     cause: 'an alarm is active, so etcd is rejecting writes',

@@ -4,7 +4,7 @@ import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import type { ClusterState } from '../../../cluster/core/plan/member-states.js';
 import type { MemberHash } from '../../rolling/plan/disarm-rules.js';
-import { corruptReasons, noSpaceReasons } from '../../rolling/plan/disarm-rules.js';
+import { corruptReasons, noSpaceReasons, noSpaceRemedy } from '../../rolling/plan/disarm-rules.js';
 
 export interface DisarmInputs {
   readonly state: ClusterState;
@@ -25,7 +25,9 @@ export function planDisarm(inputs: DisarmInputs, type: string | undefined): read
     exit: 'refused',
     what: `cannot disarm ${kind}: its cause has not been resolved`,
     where: reasons,
-    ...(kind === 'NOSPACE' ? refusals.databaseFull() : refusals.alarmOf({ type: kind })),
+    ...(kind === 'NOSPACE'
+      ? (noSpaceRemedy(inputs.state.members, inputs.quotaBytes) ?? refusals.clusterUnhealthy())
+      : refusals.alarmOf({ type: kind })),
   });
 }
 

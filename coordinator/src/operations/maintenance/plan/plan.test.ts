@@ -2,7 +2,7 @@ import { defragMsMax, memberId } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';
 import type { ClusterState, MemberState } from '../../../cluster/core/plan/member-states.js';
 import { parseQuotaMetric } from '../../../cluster/core/running-quota.js';
-import { corruptReasons, noSpaceReasons } from '../../rolling/plan/disarm-rules.js';
+import { corruptReasons, noSpaceReasons, noSpaceRemedy } from '../../rolling/plan/disarm-rules.js';
 import { blockers, nextMember, withoutNodes } from '../../rolling/plan/next-member.js';
 import { freeSpaceBlocker, versionBlockers } from './defrag-rules.js';
 
@@ -127,6 +127,22 @@ it.each<[string, Partial<MemberState>, number]>([
   ['does not answer', { answers: false }, 1],
 ])('NOSPACE stays active while a member %s: %#', (_name, change, count) => {
   expect(noSpaceReasons([three[0]!, member('etcd1', change)])).toHaveLength(count);
+});
+
+it('NOSPACE can be disarmed with a member down, but not while a member that responds is full', () => {
+  const down = member('etcd2', { answers: false });
+  expect(noSpaceReasons([three[0]!, three[1]!, down])).toEqual([]);
+  expect(noSpaceReasons([three[0]!, member('etcd1', { fileBytes: 2000 * mebibyte }), down])).toHaveLength(1);
+});
+
+it.each<[string, number[], number, string[], RegExp]>([
+  ['every member is full', [2000, 2000, 1900], 2048, [], /^coordinator compact, then/],
+  ['a member has returned with a full file', [100, 100, 2000], 2048, [], /^coordinator defrag etcd2$/],
+  ['defragmentation did not help', [2000, 2000, 2000], 2048, ['etcd0'], /^coordinator quota set 4GiB /],
+  ['a member has missed a larger quota', [100, 100, 2000], 4096, [], /^coordinator quota set 4294967296$/],
+])('the advice on NOSPACE fits the situation: %s', (_name, files, quota, defragmented, next) => {
+  const members = files.map((size, at) => member(`etcd${at}`, { fileBytes: size * mebibyte }));
+  expect(noSpaceRemedy(members, quota * mebibyte, defragmented)?.next).toMatch(next);
 });
 
 it('NOSPACE is over on an etcd too old to tell its quota, by the configured one or by the default', () => {

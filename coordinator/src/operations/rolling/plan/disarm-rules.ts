@@ -2,20 +2,23 @@
  * Checks whether the cause of an alarm has been resolved. If an alarm is disarmed too early, etcd either raises it
  * again on the next write or, worse, keeps serving inconsistent data. This module performs no I/O.
  */
-import { effectiveQuota, featuresOf, fullRatio, parseEtcdVersion } from '@etcd-agent/etcd';
+import { effectiveQuota, featuresOf, fullRatio, parseEtcdVersion, quorum } from '@etcd-agent/etcd';
+import { refusals } from '../../../base/advice/refusals.js';
 import type { MemberState } from '../../../cluster/core/plan/member-states.js';
 
 /**
- * Returns any reasons why the NOSPACE alarm cannot be disarmed yet. All members are checked because writes are
- * replicated to all of them.
+ * Returns any reasons why the NOSPACE alarm cannot be disarmed yet. A quorum must respond, and every member that
+ * responds must have space. A member that returns with a full database raises the alarm again, which is no worse than
+ * leaving it active.
  * @param configured the quota from the topology, used if this etcd version does not report its quota
  */
 export function noSpaceReasons(
   members: readonly MemberState[],
   configured: number = effectiveQuota({}),
 ): string[] {
+  const hasQuorum = members.filter(({ answers }) => answers).length >= quorum(members.length);
   return members.flatMap(({ node, why, answers, fileBytes, version, ...told }) => {
-    if (!answers || fileBytes === undefined) return [`${node} is not responding: ${why}`];
+    if (!answers || fileBytes === undefined) return hasQuorum ? [] : [`${node} is not responding: ${why}`];
     const quotaBytes = told.quotaBytes ?? (tellsQuota(version) ? undefined : configured);
     if (quotaBytes === undefined) return [`${node} did not report its quota`];
     const ratio = fileBytes / quotaBytes;
@@ -25,6 +28,31 @@ export function noSpaceReasons(
           `the database on ${node} uses ${Math.round(ratio * 100)} % of its quota (${fileBytes} of ${quotaBytes} bytes)`,
         ];
   });
+}
+
+/** A file below this share of the quota shows that the data fits, so the other members only need defragmentation. */
+const fitsRatio = 0.8;
+
+/**
+ * Returns the next step toward disarming NOSPACE, or undefined if no member is full.
+ * @param defragmented the nodes that have just been defragmented, for which repeating that would not help
+ */
+export function noSpaceRemedy(
+  members: readonly MemberState[],
+  configured: number = effectiveQuota({}),
+  defragmented: readonly string[] = [],
+): { readonly next: string } | undefined {
+  const full = members.filter(
+    ({ fileBytes = 0, quotaBytes = configured }) => fileBytes >= quotaBytes * fullRatio,
+  );
+  if (full.length === 0) return undefined;
+  const nodes = full.map(({ node }) => node);
+  if (full.every(({ fileBytes = 0 }) => fileBytes < configured * fullRatio))
+    return refusals.otherQuotaRuns({ bytes: configured });
+  if (nodes.some((node) => defragmented.includes(node))) return refusals.stillFull({ bytes: configured });
+  return members.some(({ fileBytes = configured }) => fileBytes < configured * fitsRatio)
+    ? refusals.membersFull({ nodes })
+    : refusals.databaseFull({ bytes: configured });
 }
 
 function tellsQuota(text = ''): boolean {

@@ -1,0 +1,8 @@
+/** The `quota set` command that advice about a full database suggests. */
+import { exactSizeText, quotaBytesMax } from '../sizes.js';
+import { coordinator } from './coordinator.js';
+
+/** Returns the command that doubles the quota, up to the largest size that `quota set` accepts. */
+export function doubleQuota(bytes: number): string {
+  return `${coordinator()} quota set ${exactSizeText(Math.min(2 * bytes, quotaBytesMax))}`;
+}
