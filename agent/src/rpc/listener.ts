@@ -40,8 +40,6 @@ export interface Caller {
 
 export interface AgentListener {
   readonly port: number;
-  /** Number of rejected connections since startup, by reason. */
-  readonly refused: ReadonlyMap<string, number>;
   /**
    * Sets which other agents are allowed to connect. `agents` comes from the member spec, and is undefined until this
    * node has received one.
@@ -69,7 +67,6 @@ export async function openListener(
   let identity = stored;
   let peers: readonly SpecAgent[] | undefined;
   let enrolments = 0;
-  const refused = new Map<string, number>();
 
   const server: LinkServer = await listenLink({
     host: hostOf(config.listen),
@@ -80,14 +77,13 @@ export async function openListener(
     admit: (arrival) => {
       const admission =
         arrival.path === linkPaths.enrolment ? admitToEnrolment(arrival) : admitToLink(arrival);
-      if (admission.kind === 'refuse') count(arrival, admission.reason);
+      if (admission.kind === 'refuse') logRejection(arrival, admission.reason);
       return admission;
     },
   });
 
   return {
     port: server.port,
-    refused,
     trustPeers: (agents) => {
       peers = agents;
     },
@@ -162,17 +158,13 @@ export async function openListener(
             log.info({ cluster: enrolled.cluster, node: enrolled.node }, 'enrolled');
             events.onEnrolled(enrolled);
           },
-          onRefused: (remoteAddress, why) => {
-            refused.set('enrolment', (refused.get('enrolment') ?? 0) + 1);
-            log.warn({ remoteAddress, why }, 'enrolment refused');
-          },
+          onRefused: (remoteAddress, why) => log.warn({ remoteAddress, why }, 'enrolment refused'),
         });
       },
     };
   }
 
-  function count(arrival: UpgradeRequest, reason: string): void {
-    refused.set(reason, (refused.get(reason) ?? 0) + 1);
+  function logRejection(arrival: UpgradeRequest, reason: string): void {
     log.warn(
       { remoteAddress: withoutIpv4Prefix(arrival.remoteAddress), path: arrival.path, reason },
       'connection rejected',
