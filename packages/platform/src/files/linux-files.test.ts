@@ -146,6 +146,16 @@ test('a move never overwrites, neither a file nor an empty directory', async () 
   expect(readFileSync(at('quarantine/wal'), 'utf8')).toBe('w');
 });
 
+test('moving a file onto itself is rejected and keeps the file, also through a symlinked directory', async () => {
+  const directory = temporaryDirectory();
+  const file = join(directory, 'a');
+  writeFileSync(file, 'a');
+  symlinkSync('.', join(directory, 'here'));
+  for (const to of [file, join(directory, 'here', 'a')])
+    await expect(files.move(file, to)).rejects.toMatchObject({ code: 'EEXIST' });
+  expect(readFileSync(file, 'utf8')).toBe('a');
+});
+
 test('a file move cut in half by a crash is completed by repeating it', async () => {
   const directory = temporaryDirectory();
   const { linkSync } = await import('node:fs');

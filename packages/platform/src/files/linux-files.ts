@@ -17,7 +17,7 @@ import {
   symlink,
   unlink,
 } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { textTail } from '../log/text-tail.js';
 import { asFileError, errnoOf, FileError, missingAsUndefined } from './file-error.js';
 import { removeTree, usedBytes } from './file-tree.js';
@@ -222,7 +222,9 @@ async function move(from: string, to: string): Promise<void> {
   await asFileError('move', `${from} to ${to}`, async () => {
     const source = await lstat(from);
     const target = await entryAt(to);
-    const alreadyLinked = target !== undefined && target.ino === source.ino && target.dev === source.dev;
+    // An interrupted move leaves two links to the file. Two spellings of one path must not be mistaken for that.
+    const alreadyLinked =
+      target?.ino === source.ino && target.dev === source.dev && !(await isSameEntry(from, to));
     if (target !== undefined && (!alreadyLinked || source.isDirectory())) {
       throw new FileError('move', `${from} to ${to}`, 'EEXIST', 'the destination already exists');
     }
@@ -240,6 +242,11 @@ async function move(from: string, to: string): Promise<void> {
     await syncDirectory(dirname(to));
     await syncDirectory(dirname(from));
   });
+}
+
+async function isSameEntry(a: string, b: string): Promise<boolean> {
+  const [first, second] = await Promise.all([stat(dirname(a)), stat(dirname(b))]);
+  return basename(a) === basename(b) && first.dev === second.dev && first.ino === second.ino;
 }
 
 async function giveTo(handle: FileHandle, options: WriteOptions): Promise<void> {
