@@ -159,39 +159,45 @@ test('a certificate that fails only on the real member is rolled back, and renew
   await cluster.must(['health'], { stateDir });
 });
 
-test.runIf(thorough)(
-  'peer certificates without clientAuth are a TLS failure, not a lost quorum',
-  async () => {
-    const { cluster, operator, company } = await setUp();
-    const { root, setting } = await company(1);
-    await operator.mustBootstrap(3, { peerCa: setting });
-    writeFileSync(join(root.dir, 'leaf'), 'extendedKeyUsage = serverAuth\nsubjectAltName = IP:127.0.0.1\n');
-    const nodes = cluster.nodes.slice(0, 3);
-    for (const { confDir, stateDir } of nodes) {
-      const file = join(stateDir, 'certificates', 'peer.pem');
-      await openssl(root.dir, 'req -new -config config -subj /CN=peer -out peer.csr -key', [
-        join(confDir, 'peer-key.pem'),
-      ]);
-      await openssl(
-        root.dir,
-        'x509 -req -CA cert.pem -CAkey key.pem -days 365 -extfile leaf -in peer.csr -out peer.pem',
-      );
-      for (const copy of [file, join(confDir, 'peer.pem')])
-        writeFileSync(copy, readFileSync(join(root.dir, 'peer.pem')));
-    }
-    for (const node of nodes) await node.killEtcd();
-    const exitsWith = (code: number) =>
-      waitFor(
-        `exit code ${code}`,
-        async () => (await cluster.coordinator(['status'])).code === code,
-        120_000,
-        500,
-      );
-    await exitsWith(7);
-    expectEnd(await cluster.coordinator(['recover', '--dry-run']), 7, 'peer port');
-    const status = await cluster.coordinator(['status']);
-    expect(status.stdout + status.stderr).not.toMatch(/NO QUORUM|(coordinator|--state \S+) recover/);
-    expectEnd(await pasteNext(status), 0);
-    await exitsWith(0);
-  },
-);
+test('peer certificates without clientAuth are a TLS failure, not a lost quorum', async () => {
+  const { cluster, operator, company } = await setUp();
+  const { root, setting } = await company(1);
+  await operator.mustBootstrap(3, { peerCa: setting });
+  writeFileSync(join(root.dir, 'leaf'), 'extendedKeyUsage = serverAuth\nsubjectAltName = IP:127.0.0.1\n');
+  const nodes = cluster.nodes.slice(0, 3);
+  for (const { confDir, stateDir } of nodes) {
+    const file = join(stateDir, 'certificates', 'peer.pem');
+    await openssl(root.dir, 'req -new -config config -subj /CN=peer -out peer.csr -key', [
+      join(confDir, 'peer-key.pem'),
+    ]);
+    await openssl(
+      root.dir,
+      'x509 -req -CA cert.pem -CAkey key.pem -days 365 -extfile leaf -in peer.csr -out peer.pem',
+    );
+    for (const copy of [file, join(confDir, 'peer.pem')])
+      writeFileSync(copy, readFileSync(join(root.dir, 'peer.pem')));
+  }
+  for (const node of nodes) await node.killEtcd();
+  const exitsWith = (code: number) =>
+    waitFor(
+      `exit code ${code}`,
+      async () => (await cluster.coordinator(['status'])).code === code,
+      120_000,
+      500,
+    );
+  await exitsWith(7);
+  expectEnd(await cluster.coordinator(['recover', '--dry-run']), 7, 'peer port');
+  let explained = '';
+  const reportsNoQuorum = async () => {
+    explained = (await cluster.coordinator(['explain', nodes[0]!.name])).stdout;
+    return explained.includes('waiting (quorumLost)');
+  };
+  await waitFor('the agent to report failing reads', reportsNoQuorum, 60_000, 500);
+  expect(explained).toContain('certs renew');
+  const status = await cluster.coordinator(['status']);
+  expect(explained + status.stdout + status.stderr).not.toMatch(
+    /NO QUORUM|(coordinator|--state \S+) recover/,
+  );
+  expectEnd(await pasteNext(status), 0);
+  await exitsWith(0);
+});
