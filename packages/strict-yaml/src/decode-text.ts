@@ -17,6 +17,11 @@ export function decodeText(bytes: Uint8Array): Decoded {
   return decodedAs('utf-8', bytes);
 }
 
+/** Converts line ends to LF. A lone CR is a valid YAML line break, but the parser does not recognize it. */
+export function withLineFeeds(text: string): string {
+  return text.replace(/\r\n?/g, '\n');
+}
+
 function decodedAs(encoding: string, bytes: Uint8Array): Decoded {
   try {
     return { kind: 'text', text: new TextDecoder(encoding, { fatal: true }).decode(bytes) };
@@ -27,7 +32,7 @@ function decodedAs(encoding: string, bytes: Uint8Array): Decoded {
     const name = encoding === 'utf-8' ? 'UTF-8' : 'UTF-16';
     return {
       kind: 'problem',
-      line: before.split('\n').length,
+      line: withLineFeeds(before).split('\n').length,
       message: `contains invalid ${name}: save the file as UTF-8`,
     };
   }

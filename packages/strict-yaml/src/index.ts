@@ -2,13 +2,15 @@
  * Parses hand-written YAML and validates it against a caller-supplied schema. The result is either the parsed value or
  * a list of all errors with line numbers. Used by both the agent and the coordinator.
  */
-import { isMap, isNode, LineCounter, type ParsedNode, parseDocument } from 'yaml';
+import { type Document, isMap, isNode, LineCounter, type ParsedNode, parseDocument } from 'yaml';
 import type { z } from 'zod';
+import { withLineFeeds } from './decode-text.js';
 import { type Cause, findUnicodeSpace, quoteWithEscapes, syntaxCause } from './mistyped.js';
-import { unquoted } from './quoted-scalars.js';
+import { respell, type Spellings } from './respell.js';
 
 export { type Decoded, decodeText } from './decode-text.js';
 export { readLenientYaml } from './lenient.js';
+export type { Spellings } from './respell.js';
 
 /** An error or warning in a file. */
 export interface Problem {
@@ -22,7 +24,8 @@ export interface Problem {
 export type Path = readonly (string | number)[];
 
 export type Reading<T> =
-  | { readonly kind: 'ok'; readonly value: T; readonly locate: (path: Path) => string }
+  /** `text` is the file with LF line ends and the standard spelling of each key and value. */
+  | { readonly kind: 'ok'; readonly value: T; readonly text: string; readonly locate: (path: Path) => string }
   | { readonly kind: 'problems'; readonly problems: readonly Problem[] };
 
 /** Maximum file size. For comparison, a nine-node topology is under 8 KiB. */
@@ -30,16 +33,19 @@ export const fileBytesMax = 256 * 1024;
 
 /**
  * Parses YAML text and validates it against `schema`. `label` is the file name to show in messages. Messages never quote
- * a value at or below a `concealed` path, where a user might have written a secret by mistake.
+ * a value at or below a `concealed` path, where a user might have written a secret by mistake. `spellings` adds to
+ * the generic spellings in respell.ts.
  */
 export function readStrictYaml<T>(
   written: string,
   schema: z.ZodType<T>,
   label: string,
-  { concealed = [] }: { readonly concealed?: readonly Path[] } = {},
+  {
+    concealed = [],
+    spellings,
+  }: { readonly concealed?: readonly Path[]; readonly spellings?: Spellings } = {},
 ): Reading<T> {
-  // Convert each lone CR to LF. A lone CR is a valid YAML line break, but the parser does not recognize it.
-  const text = written.replace(/\r(?!\n)/g, '\n');
+  const text = withLineFeeds(written);
   if (Buffer.byteLength(text) > fileBytesMax) {
     return {
       kind: 'problems',
@@ -86,16 +92,23 @@ export function readStrictYaml<T>(
     return { kind: 'problems', problems: [{ where, path: '', message }] };
   }
   let parsed = schema.safeParse(body ?? {});
-  const meant = parsed.success ? undefined : unquoted(body, parsed.error.issues);
-  if (meant !== undefined) {
-    body = meant;
-    parsed = schema.safeParse(body);
-  }
-  if (parsed.success) return { kind: 'ok', value: parsed.data, locate };
+  if (parsed.success) return { kind: 'ok', value: parsed.data, text, locate };
+  respell(document, schema, spellings);
+  body = document.toJS();
+  parsed = schema.safeParse(body ?? {});
+  if (parsed.success)
+    return { kind: 'ok', value: parsed.data, text: document.toString({ lineWidth: 0 }), locate };
   const space = findUnicodeSpace(text);
   if (space !== undefined) return because(space);
   const problems = problemsOf(parsed.error.issues, body, locate, concealed);
   return { kind: 'problems', problems: problems.sort((a, b) => lineIn(a) - lineIn(b)) };
+}
+
+/** Parses a file that `readStrictYaml` accepts into an editable document with the standard spellings. */
+export function readDocument(text: string, schema: z.ZodType, spellings: Spellings): Document {
+  const document = parseDocument(withLineFeeds(text));
+  respell(document, schema, spellings);
+  return document;
 }
 
 /** Converts Zod issues to `Problem` objects. Each unknown key is reported separately. */

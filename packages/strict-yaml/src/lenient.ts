@@ -1,4 +1,5 @@
 import { parse } from 'yaml';
+import { withLineFeeds } from './decode-text.js';
 
 /**
  * Parses another program's YAML file as Go's libraries do: YAML 1.1, and the last duplicate key wins. Returns undefined
@@ -6,7 +7,7 @@ import { parse } from 'yaml';
  */
 export function readLenientYaml(text: string): unknown {
   try {
-    return parse(text, { version: '1.1', uniqueKeys: false, logLevel: 'error' });
+    return parse(withLineFeeds(text), { version: '1.1', uniqueKeys: false, logLevel: 'error' });
   } catch {
     return undefined;
   }

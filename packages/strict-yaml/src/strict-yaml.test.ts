@@ -9,12 +9,12 @@ const schema = z.strictObject({
 });
 
 it('reports every problem at once, each with its line', () => {
-  const text = 'name: 5\nnodez: []\nnodes:\n  - name: a\n    prot: 1\n  - { name: b, port: 70000 }\n';
+  const text = 'name: [5]\nnodez: []\nnodes:\n  - name: a\n    prot: 1\n  - { name: b, port: 70000 }\n';
   const reading = readStrictYaml(text, schema, 'c.yaml');
   expect(
     reading.kind === 'problems' && reading.problems.map((p) => `${p.where} ${p.path} ${p.message}`),
   ).toEqual([
-    'c.yaml:1 name must be a string, not 5',
+    'c.yaml:1 name must be a string',
     'c.yaml:2 nodez is not a known key',
     'c.yaml:5 nodes[0].prot is not a known key',
     'c.yaml:6 nodes[1].port must be at most 65535, not 70000',

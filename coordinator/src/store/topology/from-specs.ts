@@ -4,13 +4,14 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { MemberSpec } from '@etcd-agent/protocol';
-import { isMap, parseDocument } from 'yaml';
+import { isMap } from 'yaml';
 import { canonicalAddress, hostIn, isHttp, portIn } from './addresses.js';
 import { healingPolicy, healingSettings } from './healing-settings.js';
 import { nodeAddressesOf } from './node-addresses.js';
 import { plaintextOf } from './plaintext.js';
 import type { TopologyFile } from './schema.js';
 import { snapshotPolicy, snapshotSettings } from './snapshot-settings.js';
+import { topologyDocument } from './spellings.js';
 import { webhookSection, webhookSettings } from './webhook-settings.js';
 
 type Values = Readonly<Record<string, unknown>>;
@@ -22,7 +23,7 @@ export function topologyFromSpecs(
   newest: MemberSpec,
   specs: readonly MemberSpec[],
 ): string {
-  const document = parseDocument(text);
+  const document = topologyDocument(text);
   let isEdited = false;
   const update = (path: readonly (string | number)[], before: Values, after: Values) => {
     for (const key of Object.keys({ ...before, ...after })) {

@@ -1,7 +1,8 @@
 /** Keeps the stored spelling of the compaction retention if an edited topology spells the same value differently. */
-import { parseDocument } from 'yaml';
+
 import { parseDuration } from '../../base/durations.js';
 import type { Topology, TopologyReading } from './read.js';
+import { topologyDocument } from './spellings.js';
 
 /**
  * The retention reaches etcd.conf as text, so changing `60m` to `1h` would restart every member. Normalizing the value
@@ -16,7 +17,7 @@ export function keepRetention({ etcd: stored }: Topology, reading: TopologyReadi
     ms !== undefined &&
     ms === retentionMs(topology.etcd);
   if (!isRespelled) return reading;
-  const document = parseDocument(sources.get('cluster.yaml')!);
+  const document = topologyDocument(sources.get('cluster.yaml')!);
   document.setIn(['etcd', 'autoCompactionRetention'], autoCompactionRetention);
   return {
     ...reading,

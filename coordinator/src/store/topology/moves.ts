@@ -1,8 +1,8 @@
 /** Pure functions for planning changes to node addresses, ports and DNS names in a running cluster. */
 import { isDeepStrictEqual } from 'node:util';
-import { parseDocument } from 'yaml';
 import type { NodeAddress } from './node-addresses.js';
 import type { Topology } from './read.js';
+import { topologyDocument } from './spellings.js';
 
 /** A node's addresses before and after the change. */
 export interface Move {
@@ -84,7 +84,7 @@ const placeKeys = [
 
 /** Updates one node's addresses in the YAML to match `after`, preserving comments and all other content. */
 export function withNodeAddress(text: string, before: Topology, after: Topology, name: string): string {
-  const document = parseDocument(text);
+  const document = topologyDocument(text);
   const at = before.nodes.findIndex((node) => node.name === name);
   const node = after.nodes.find((each) => each.name === name)!;
   const { agent, etcd } = after;

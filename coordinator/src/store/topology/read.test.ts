@@ -44,9 +44,9 @@ describe('a topology', () => {
       'c.yaml:7: etcd.heartbeatInterval "fast" is not a valid duration, such as 250ms',
     ],
     [
-      'a number where text belongs',
-      `${threeNodes.replace('name: c1', 'name: 5')}`,
-      'c.yaml:1: name must be a string, not 5',
+      'a list where text belongs',
+      `${threeNodes.replace('name: c1', 'name: [5]')}`,
+      'c.yaml:1: name must be a string',
     ],
     ['a list where a mapping belongs', `${threeNodes}etcd: [1]\n`, 'c.yaml:7: etcd must be a mapping'],
     [

@@ -16,6 +16,7 @@ import { Failure } from '../../base/failure.js';
 import { checkTopology } from './check.js';
 import { type CfsslFiles, type OwnCa, type PkiSettings, pkiSettings } from './pki-settings.js';
 import { type TopologyFile, topologySchema } from './schema.js';
+import { topologySpellings } from './spellings.js';
 
 /** A topology that has passed schema validation and cross-field checks. */
 export interface Topology extends TopologyFile {
@@ -25,7 +26,7 @@ export interface Topology extends TopologyFile {
 export interface TopologyReading {
   readonly topology: Topology;
   readonly warnings: readonly Problem[];
-  /** The contents of the topology and its cfssl files, keyed by name, for saving in the state directory. */
+  /** The topology in its standard spelling and its cfssl files, keyed by name, for saving in the state directory. */
   readonly sources: ReadonlyMap<string, string>;
 }
 
@@ -47,6 +48,7 @@ type ReadNamed = (name: string, kind: 'text' | 'certificates') => string;
 export function parseTopology(text: string, label: string, readNamed: ReadNamed): TopologyReading {
   const reading = readStrictYaml(text, topologySchema, label, {
     concealed: [['snapshots', 's3'], ['webhook']],
+    spellings: topologySpellings,
   });
   if (reading.kind === 'problems') throw topologyFailure(label, reading.problems);
   const { value, locate } = reading;
@@ -55,7 +57,7 @@ export function parseTopology(text: string, label: string, readNamed: ReadNamed)
     problem: { where: locate(finding.path), path: dotted(finding.path), message: finding.message },
   }));
   const errors = findings.filter(({ severity }) => severity === 'error').map(({ problem }) => problem);
-  const sources = new Map([['cluster.yaml', text]]);
+  const sources = new Map([['cluster.yaml', reading.text]]);
   const named = readCfsslFiles(value, readNamed, locate, errors, sources);
   const settings = pkiSettings(value.pki, named);
   for (const { path, message } of settings.problems)
