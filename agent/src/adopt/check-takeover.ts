@@ -9,6 +9,7 @@ import { versionAt } from '../member/etcd-program.js';
 import { unmountedWalDisk } from '../member/file-systems.js';
 import { walPathOf } from '../member/wal-links.js';
 import { findBinary, previousBinary } from './binary.js';
+import { goRuntimeWarnings } from './go-runtime.js';
 import type { Launcher } from './journal.js';
 import { managedProblems, previousSpec } from './managed-member.js';
 import type { PreviousEtcd } from './switch-over.js';
@@ -76,6 +77,7 @@ export async function checkTakeover(
     problems: problems.flat(),
     warnings: [
       ...dropIns.map((path) => `${path} conflicts with the agent's drop-in and is moved aside`),
+      ...(await goRuntimeWarnings(host.files, found.running.files, dropIns)),
       ...lockout,
     ],
     hasBinary: binary !== undefined,

@@ -1,0 +1,31 @@
+import type { RunningEtcd } from '@etcd-agent/protocol';
+import { expect, test } from 'vitest';
+import { goRuntimeWarnings } from './go-runtime.js';
+
+const dropIns = '/etc/systemd/system/etcd.service.d';
+
+test.each<[RunningEtcd['files'][number]['role'], string, string, string[]]>([
+  [
+    'unit',
+    '/etc/systemd/system/etcd3.service',
+    'Environment="GOMAXPROCS=2" GOGC=50',
+    ['GOMAXPROCS=2', 'GOGC=50'],
+  ],
+  [
+    'unit',
+    '/lib/systemd/system/etcd.service',
+    'ExecStart=/bin/bash -c "GOMAXPROCS=$(nproc) /usr/bin/etcd"',
+    [],
+  ],
+  ['unit', `${dropIns}/moved.conf`, 'Environment=ETCD_NAME=a GOTRACEBACK=all', ['GOTRACEBACK=all']],
+  ['unit', `${dropIns}/stays.conf`, 'Environment=GOMAXPROCS=2', []],
+  ['environment', '/etc/etcd.env', '# GOGC=1\nGODEBUG="a=1,b=2"\nSECRET=x\n', ['GODEBUG=a=1,b=2']],
+  ['manifest', '/etc/etcd.yaml', 'env:\n- name: GOMEMLIMIT\n  value: "2GiB"\n', ['GOMEMLIMIT=2GiB']],
+])('the Go runtime variables that %s %s loses are listed', async (role, path, text, lost) => {
+  const warnings = await goRuntimeWarnings(
+    { readText: async () => text },
+    [{ path, role, isChanged: false }],
+    [`${dropIns}/moved.conf`],
+  );
+  expect(warnings.map((each) => /Environment=(\S+)/.exec(each)![1])).toEqual(lost);
+});
