@@ -97,13 +97,13 @@ function nextNotes(
 ): string[] {
   if (exit === 'interrupted') return [`interrupted; ${runAgainToResume}`];
   if (exit !== 'ok') return [];
-  if (!bootstrapped && replacesCoordinator)
-    return [`next: ${coordinator()} adopt take, with the connection options of adopt inspect`];
-  if (!bootstrapped)
-    return [
-      `if the hosts already run an etcd cluster that you want to keep: ${coordinator()} adopt take`,
-      `next: ${coordinator()} check, then ${coordinator()} bootstrap`,
-    ];
+  const adopt = `next: ${coordinator()} adopt take, with the connection options of adopt inspect`;
+  const create = `${coordinator()} check, then ${coordinator()} bootstrap`;
+  if (!bootstrapped && replacesCoordinator) return [adopt];
+  const running = results.flatMap(({ target, outcome }) => (outcome.runsEtcd ? target.nodeAddress.name : []));
+  if (!bootstrapped && running.length > 0)
+    return [`etcd already runs on ${running.join(', ')}; only if you do not need its data: ${create}`, adopt];
+  if (!bootstrapped) return [`next: ${create}`];
   // The cluster is already bootstrapped, so a host that has just received a join token still has to join it. Suggest
   // `bootstrap`, which tells the host's agent which etcd member to replace.
   const newcomers = results.some(({ outcome }) => outcome.done.includes('token'));

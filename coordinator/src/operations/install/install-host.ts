@@ -30,6 +30,7 @@ export interface HostOutcome {
   readonly done: readonly InstallStep['kind'][];
   readonly kept: readonly string[];
   readonly failure: Failure | undefined;
+  readonly runsEtcd?: HostProbe['runsEtcd'];
 }
 
 export interface HostObservation {
@@ -95,7 +96,7 @@ export async function installOnHost(
         remaining = stepsOf(target, observation, work);
       }
     }
-    return work.outcome(undefined);
+    return { ...work.outcome(undefined), runsEtcd: first.probe.runsEtcd };
   } catch (error) {
     const failure = context.signal.aborted ? interrupted() : error;
     return work.outcome(hostFailure(target, failure));

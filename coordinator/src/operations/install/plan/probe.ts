@@ -37,6 +37,8 @@ export interface HostProbe {
   readonly installed: { readonly deb: string | undefined; readonly rpm: string | undefined };
   readonly unit: { readonly active: boolean; readonly enabled: boolean };
   readonly status: AgentStatus;
+  /** Set if etcd is running, under any unit or in a container. */
+  readonly runsEtcd?: true;
 }
 
 export type ProbeReading =
@@ -77,6 +79,7 @@ export function parseProbe(stdout: string): ProbeReading {
         enabled: value('unit.enabled') === 'enabled',
       },
       status: agentStatus(value('status'), value('status.failed')),
+      ...((value('etcd.active') === 'active' || values.has('etcd.process')) && { runsEtcd: true }),
     },
   };
 }
