@@ -202,16 +202,17 @@ export class SimCoordinator {
   async #goOn(process: SimProcess, id?: string): Promise<void> {
     const links = await this.#reach(process);
     const { underWay } = this.#record;
-    if (underWay !== undefined) return this.#carryOut(process, links);
-    await this.#publish(links);
-    const nodes = id === undefined ? this.cluster.nodes : this.#takingPart.get(id)!;
+    if (underWay === undefined) await this.#publish(links);
+    else await this.#carryOut(process, links, this.cluster.engine.dispensableNodes(this.#record));
+    const nodes = underWay?.nodes ?? (id === undefined ? this.cluster.nodes : this.#takingPart.get(id)!);
     partOf(links, nodes);
   }
 
-  async #carryOut(process: SimProcess, links: Links): Promise<void> {
+  /** `dispensable`: how many participating nodes may be unreachable or unhealthy. */
+  async #carryOut(process: SimProcess, links: Links, dispensable = 0): Promise<void> {
     const operation = this.#record.underWay!;
     const id = { operation: operation.id };
-    const part = partOf(links, operation.nodes);
+    const part = partOf(links, operation.nodes, dispensable);
     await this.#publish(part);
     let bearers = part;
     if (operation.kind === 'restore') {
@@ -229,6 +230,7 @@ export class SimCoordinator {
     await this.#untilHealthy(
       process,
       bearers.map(({ node }) => node),
+      dispensable - (operation.nodes.length - part.length),
     );
     this.#keep({ ...this.#record, generation: this.#record.generation + 1, underWay: undefined });
     await this.#publish(links);
@@ -264,11 +266,11 @@ export class SimCoordinator {
     );
   }
 
-  async #untilHealthy(process: SimProcess, nodes: readonly string[]): Promise<void> {
+  async #untilHealthy(process: SimProcess, nodes: readonly string[], unhealthyMax: number): Promise<void> {
     const clock = this.cluster.clock.forProcess(process);
     const endMs = clock.monotonicMs() + healthyMsMax;
     for (;;) {
-      const why = await this.#complaint(process, nodes, clock.monotonicMs() > endMs);
+      const why = await this.#complaint(process, nodes, clock.monotonicMs() > endMs, unhealthyMax);
       if (why === undefined) return;
       if (clock.monotonicMs() > endMs) throw new Error(`not healthy: ${why}`);
       await clock.sleep(checkMs);
@@ -283,6 +285,7 @@ export class SimCoordinator {
     process: SimProcess,
     nodes: readonly string[],
     atLast: boolean,
+    unhealthyMax: number,
   ): Promise<string | undefined> {
     const { clusterId, members, underWay } = this.#record;
     const all = nodes.map((node) => this.#admin(process, node));
@@ -290,20 +293,24 @@ export class SimCoordinator {
       const written = await Promise.allSettled(
         all.map((admin, at) => admin.put(`verified/${nodes[at]}`, 'yes')),
       );
-      if (underWay?.kind === 'restore' && (await this.#dropFormerAlarms(all[0]!))) return 'alarms of before';
       const admins = all.filter((_, at) => written[at]!.status === 'fulfilled' || isAlarm(written[at]!));
+      if (underWay?.kind === 'restore' && (await this.#dropFormerAlarms(admins[0] ?? all[0]!)))
+        return 'alarms of before';
+      const isTolerated = atLast && all.length - admins.length <= unhealthyMax;
       for (const outcome of written) {
         if (outcome.status === 'fulfilled' || isAlarm(outcome)) continue;
         const error = outcome.reason as EtcdError;
         const isLeft = underWay?.kind === 'undo' && admins.length > 0 && (atLast || !error.retryable);
-        if (!isLeft) return error.message;
+        if (!isLeft && !isTolerated) return error.message;
       }
       const statuses = await Promise.all(admins.map((admin) => admin.status()));
       const other = statuses.find((status) => status.clusterId !== clusterId);
       if (other !== undefined) return `${other.memberId} is of cluster ${other.clusterId}`;
       if (underWay?.kind !== 'restore') return undefined;
       const list = await admins[0]!.memberList({ linearizable: true });
-      const expected = members.filter(({ name }) => nodes.includes(name)).map(({ memberId }) => memberId);
+      const expected = members
+        .filter(({ name }) => underWay.nodes.includes(name))
+        .map(({ memberId }) => memberId);
       const found = list.map(({ id }) => id as string);
       if ([...found].sort().join() !== [...expected].sort().join()) return `members ${found.join()}`;
       const revision = Math.min(...statuses.map((status) => Number(status.revision)));
@@ -387,9 +394,9 @@ function isAlarm(outcome: PromiseSettledResult<unknown>): boolean {
 /** Nothing was changed, and trying again does not help. */
 class Refused extends Error {}
 
-function partOf(links: Links, nodes: readonly string[]): Links {
+function partOf(links: Links, nodes: readonly string[], missingMax = 0): Links {
   const part = links.filter(({ node }) => nodes.includes(node));
-  if (part.length === nodes.length) return part;
+  if (part.length + missingMax >= nodes.length) return part;
   const missing = nodes.filter((node) => !part.some((link) => link.node === node));
   throw new Error(`not reached: ${missing.join(', ')}`);
 }

@@ -83,7 +83,7 @@ export function restoredView(
         : [...authDrift.changes.map((change) => `warning: ${change}`), `next: ${authDrift.next}`]),
       ...unhealthy.map(
         (name) =>
-          `${name} was rolled back but is not healthy: ${refusals.memberUnhealthy({ node: name }).next}`,
+          `${name} was ${operation.kind === 'undo' ? 'rolled back' : 'restored'} but is not healthy: ${refusals.memberUnhealthy({ node: name }).next}`,
       ),
       ...failedAgentNotes(missed, 'was not notified and still uses its previous configuration'),
       ...(record.revisions?.repeated === true

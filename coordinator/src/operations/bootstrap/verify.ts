@@ -47,6 +47,8 @@ export interface VerifyOptions {
    * members later. By default, all expected members must be present and healthy, with no extra members.
    */
   readonly anyMembers?: true;
+  /** How many of the expected members may be unhealthy. Defaults to 0. */
+  readonly unhealthyMax?: number;
   /**
    * If true, tolerate an alarm that blocks writes. Quorum is then verified by listing the alarms rather than with a
    * test write. The caller must handle the alarm.
@@ -100,7 +102,17 @@ export async function verify(options: VerifyOptions): Promise<ClusterView> {
  */
 async function healthyOf(
   clients: readonly MemberClient[],
-  { nodeAddresses, links, record, report, timeoutMs, again, anyMembers, underAlarm }: VerifyOptions,
+  {
+    nodeAddresses,
+    links,
+    record,
+    report,
+    timeoutMs,
+    again,
+    anyMembers,
+    unhealthyMax = 0,
+    underAlarm,
+  }: VerifyOptions,
   untilMs: number,
 ): Promise<readonly MemberClient[]> {
   const pending = new Set(clients.map(({ name }) => name));
@@ -118,7 +130,7 @@ async function healthyOf(
       ? [{ nodeAddress: nodeAddresses[index]!, reason: outcome.reason as unknown }]
       : [],
   );
-  if (failed.length > 0 && (anyMembers !== true || failed.length === clients.length))
+  if (failed.length > (anyMembers === true ? Math.max(0, clients.length - 1) : unhealthyMax))
     throw await notHealthy(failed, nodeAddresses, links, { timeoutMs, again });
   return clients.filter((_, at) => outcomes[at]!.status === 'fulfilled');
 }

@@ -28,6 +28,8 @@ export interface MemberCheck {
   readonly record: ClusterRecord;
   readonly timeoutMs: number;
   readonly report: PhaseReport;
+  /** How many of the restored members may be unhealthy when the timeout expires. */
+  readonly unhealthyMax: number;
 }
 
 export async function checkMembers({
@@ -36,6 +38,7 @@ export async function checkMembers({
   record,
   timeoutMs,
   report,
+  unhealthyMax,
 }: MemberCheck): Promise<ClusterView> {
   const credentials = await readAdminCredentials(cluster.state);
   const nodeAddresses = links.map(({ nodeAddress }) => nodeAddress);
@@ -61,10 +64,10 @@ export async function checkMembers({
     members.members.map(({ memberId }) => memberId),
   );
   for (const { type } of alarms) report.note(`disarmed a stale ${type} alarm from a previous member`);
-  const seen = await verify({ ...options, record: members });
+  const seen = await verify({ ...options, record: members, unhealthyMax });
   report.note('comparing the keys of all members');
   await compareKeys(
-    nodeAddresses.map(({ name, clientURL }) => ({ name, clientURL })),
+    nodeAddresses.filter((_, at) => unhealthyMax === 0 || seen.endpoints[at]!.status !== undefined),
     credentials,
   );
   return seen;

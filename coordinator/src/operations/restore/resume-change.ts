@@ -47,7 +47,7 @@ export function resumeChange(
     },
     async execute(underWay, { cluster, record, reached }, audited) {
       if (underWay !== undefined)
-        return runOperation({ cluster, reached, progress, audited, timeoutMs }, record);
+        return runOperation({ cluster, reached, progress, audited, timeoutMs, isResumed: true }, record);
       const published = await audited.step('update the agents', () => publish(cluster, record, reached));
       const behind = linksOf(reached, published.updated).filter(
         ({ hello }) => hello.generation < record.generation,

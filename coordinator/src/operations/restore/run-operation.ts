@@ -13,6 +13,7 @@ import { authDrift } from '../../cluster/core/auth-drift.js';
 import { saveClusterRecord } from '../../cluster/core/cluster-record.js';
 import { ensureLogin } from '../../cluster/core/etcd-login.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { dispensableNodes } from '../../cluster/core/plan/operation-quorum.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
 import { publish, publishToAll } from '../../cluster/core/publish-specs.js';
 import { specDigests } from '../../cluster/core/specs.js';
@@ -40,12 +41,14 @@ const placeMsMax = 60 * 60_000;
 
 export interface OperationContext {
   readonly cluster: Cluster;
-  /** Connections to all reachable agents. Must include every participating node. */
+  /** Connections to all reachable agents. */
   readonly reached: Reached;
   readonly progress: Progress;
   readonly audited: Pick<Operation, 'step'>;
   /** How long to wait for the members to become healthy after they start. */
   readonly timeoutMs: number;
+  /** A resumed restore finishes without a minority of unhealthy members, which the agents then repair. */
+  readonly isResumed?: boolean;
 }
 
 export interface OperationResult {
@@ -93,6 +96,8 @@ export async function runOperation(
   const operation = record.underWay!;
   const { cluster, reached, progress, audited, timeoutMs } = context;
   const links = linksTo(reached, operation.nodes, record);
+  const absent = operation.nodes.length - links.length;
+  const unhealthyMax = context.isResumed === true ? dispensableNodes(record) - absent : 0;
   const phase = <T>(title: string, run: Parameters<typeof progress.phase<T>>[1]) =>
     audited.step(title, () => progress.phase(title, run));
   const all = (title: string, act: (link: NodeLink) => Promise<unknown>, on: readonly NodeLink[] = links) =>
@@ -151,7 +156,7 @@ export async function runOperation(
   if (operation.kind === 'restore') await all('Start etcd', start, dataNodes);
   else await phase('Start etcd', () => goingOn(startQuorum(dataNodes, start, record.members.length)));
   const seen = await phase('Wait until all members are healthy, and compare their keys', (report) =>
-    goingOn(checkMembers({ cluster, links: dataNodes, record, timeoutMs, report })),
+    goingOn(checkMembers({ cluster, links: dataNodes, record, timeoutMs, report, unhealthyMax })),
   );
   return phase('Resume the agents', async () => {
     // Data with authentication disabled may lack the user.
@@ -190,14 +195,16 @@ async function startQuorum(
     throw combineNodeFailures(refusals);
 }
 
-/** Returns the agent connections for the participating nodes. Throws Failure if any of these nodes is unreachable. */
+/** Returns the agent connections for the participating nodes. Throws Failure if too many are unreachable. */
 function linksTo(
   { links, failures }: Reached,
   nodes: readonly string[],
   record: ClusterRecord,
 ): readonly NodeLink[] {
   const missing = failures.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
-  if (missing.length > 0) throw withCommand(combineNodeFailures(missing), record);
+  const unreachable = missing.map(({ nodeAddress }) => nodeAddress.name);
+  if (missing.length > dispensableNodes(record))
+    throw withCommand(combineNodeFailures(missing), record, unreachable);
   return links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
 }
 
@@ -218,12 +225,17 @@ export function isUndoing({ underWay, undoes }: Pick<ClusterRecord, 'underWay' |
 }
 
 /** Extends a Failure with advice on how to resume or undo the unfinished operation. */
-function withCommand(error: unknown, { underWay, undoes }: ClusterRecord): unknown {
+function withCommand(
+  error: unknown,
+  { underWay, undoes }: ClusterRecord,
+  unreachable: readonly string[] = [],
+): unknown {
   if (!(error instanceof Failure) || underWay === undefined) return error;
   const { next, ...parts } = error.parts;
   const goOn = refusals.restoreStopped({
     command: underWay.command,
     canTakeBack: canUndoOperation(underWay, { undoes }),
+    undoWithout: underWay.kind === 'undo' ? unreachable : [],
   });
   return new Failure(
     { ...parts, next: [...(next === undefined ? [] : [next]), goOn.next].join('\n') },

@@ -4,6 +4,7 @@
  */
 
 export type { ClusterState, MemberState } from '../../cluster/core/plan/member-states.js';
+export { dispensableNodes } from '../../cluster/core/plan/operation-quorum.js';
 export { isPending } from '../../cluster/core/plan/pending.js';
 export { withNodes, withoutNodes } from '../../cluster/core/plan/record-nodes.js';
 export type { NodeLink } from '../../cluster/link/dial-node.js';

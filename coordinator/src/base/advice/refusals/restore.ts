@@ -62,8 +62,22 @@ export const restoreRefusals = {
     next: `${coordinator()} restore undo`,
   }),
   /** Explains how to resume or roll back a failed restore. This is printed after any advice specific to the failed step. */
-  restoreStopped: ({ command, canTakeBack }: { command: string; canTakeBack: boolean }) => ({
-    next: `then: ${storedCommand(command)}${canTakeBack ? `\nor roll back: ${coordinator()} restore undo` : ''}`,
+  restoreStopped: ({
+    command,
+    canTakeBack,
+    undoWithout = [],
+  }: {
+    command: string;
+    canTakeBack: boolean;
+    undoWithout?: readonly string[];
+  }) => ({
+    next: [
+      `then: ${storedCommand(command)}`,
+      ...(canTakeBack ? [`or roll back: ${coordinator()} restore undo`] : []),
+      ...(undoWithout.length > 0
+        ? [`or finish the rollback now: ${coordinator()} restore undo --without ${undoWithout.join(' ')}`]
+        : []),
+    ].join('\n'),
   }),
   formerDataGone: () => ({
     next: `the other nodes no longer have the previous data, so restore a snapshot instead (${coordinator()} snapshot list; ${coordinator()} restore FILE)`,
