@@ -43,7 +43,7 @@ export class ServiceHistory {
     const crashes = crashFacts(state, clock.now());
     await this.recentExits.observe(etcd.dataDir, service, `${this.state.sinceMs}/${crashes?.inARow}`);
     this.crashes = crashes ?? { ...this.crashes, againInMs: undefined };
-    return service;
+    return { ...service, hasServed: pid !== undefined && pid === this.servingPid };
   }
 
   /** Clears the failure history once etcd is healthy or has been running for longer than `lastingMs`. */

@@ -379,7 +379,9 @@ export class Invariants {
     const spec = cluster.host(node).spec();
     // One of a former cluster is to be stopped, and an agent that was not told yet stops what seems to be one.
     const isOfNow = disk === undefined || disk.clusterId === record.clusterId;
-    if (isOfNow && spec !== undefined && spec.generation >= record.generation) {
+    // A hung etcd does not count toward any quorum.
+    const isLive = !cluster.host(node).service.hanging;
+    if (isLive && isOfNow && spec !== undefined && spec.generation >= record.generation) {
       this.#mayChange(node, 'stops a live etcd');
       if (memberId !== undefined) this.#mayLose(node, memberId, 'stops');
     }

@@ -121,6 +121,8 @@ export interface ServiceFacts {
   readonly vainRestarts: number;
   /** Whether this member has responded at any time since the agent started. */
   readonly hasAnswered: boolean;
+  /** Whether the current etcd process has responded. A process that is still waiting for quorum at startup has not. */
+  readonly hasServed?: boolean;
   /** Shell command for viewing the etcd log. Omitted if etcd logs to the systemd journal. */
   readonly logCommand?: string;
 }

@@ -261,6 +261,31 @@ describe('etcd that runs and does not answer', () => {
     waits(observed({ ...silentFor(11_000), cluster: cluster([0, 1, 2], [0]) }), /1 of 3 voters/);
   });
 
+  describe('after the quorum is lost', () => {
+    const noQuorum = { kind: 'unknown', why: 'no leader', answering: 1, reading: 0 } as const;
+    const hung = (change: Partial<ObservedState> = {}, ms = 30_000) =>
+      observed({
+        ...silentFor(ms),
+        cluster: noQuorum,
+        service: { ...observed().service, hasServed: true },
+        ...change,
+      });
+
+    it('is restarted after thirty seconds', () => {
+      waits(hung({}, 29_000), /restarted after 30 s/);
+      expect(stepOf(hung())).toEqual({ kind: 'restartEtcd' });
+    });
+
+    it.each<[string, Partial<ObservedState>]>([
+      ['the process has never responded', { service: observed().service }],
+      ['no member responds to this agent', { cluster: { ...noQuorum, answering: 0 } }],
+      ['another member serves reads', { cluster: { ...noQuorum, reading: 1 } }],
+      ['its WAL is gone', { data: data({ wal: { kind: 'none' } }) }],
+    ])('is left running if %s', (_, change) => {
+      expect(stepOf(hung(change))).toBeUndefined();
+    });
+  });
+
   it('is not, while a peer sees it healthy: then the way to it is what is wrong', () => {
     const sights = [{ node: 'etcd2', agent: 'up', agentForMs: 1, etcd: 'healthy', etcdForMs: 1 }] as const;
     waits(

@@ -53,6 +53,8 @@ const crashMsMax = 5_000;
  * before a restart is capped at 32 minutes.
  */
 const hangDoublingsMax = 5;
+/** Without quorum, an overloaded member is harder to distinguish from a hung one, so `hangMs` is multiplied by this. */
+const hangFactorWithoutQuorum = 3;
 
 /** Blocks healing if the WAL belongs to another cluster. The agent must neither use nor move that data. */
 export function foreignData({ data, me }: ObservedState): HealOutcome {
@@ -241,7 +243,7 @@ function namesOf(peers: ObservedState['peers']): string {
  * - etcd has been running for `hangUptimeMs`. This threshold doubles after each restart that does not help.
  * - etcd has been unresponsive for `hangMs`, and neither disk activity nor an unusable certificate explains it.
  * - No peer reports the member as healthy.
- * - The other voters have quorum without this member.
+ * - The other voters have quorum without this member, or the quorum is already lost (see `mayRestoreQuorum`).
  */
 export function unhang(observed: ObservedState): HealOutcome {
   const { durations, policy, service, cluster, me } = observed;
@@ -276,7 +278,14 @@ export function unhang(observed: ObservedState): HealOutcome {
   if (observed.data.busy !== '') return waits(`its database is busy (${observed.data.busy})`);
   if ((me.ioPressure ?? 0) > ioPressureMax)
     return waits(`the host is stalled on disk I/O ${me.ioPressure}% of the time`);
-  if (cluster.kind === 'unknown') return waits(cluster.why, 'unhang/quorum');
+  if (cluster.kind === 'unknown') {
+    if (!mayRestoreQuorum(observed)) return waits(cluster.why, 'unhang/quorum');
+    const hangMs = policy.hangMs * hangFactorWithoutQuorum;
+    if (silentMs < hangMs)
+      return waits(`the quorum is lost, so it will be restarted after ${timeText(hangMs)}`);
+    const why = `etcd has not responded for ${timeText(silentMs)}, and the other members have no quorum without it`;
+    return step('unhang', { kind: 'restartEtcd' }, why, evidence);
+  }
   const guard = guardQuorumWithout(cluster, myId(observed));
   if (!guard.ok) return waits(guard.reason);
   return step(
@@ -285,6 +294,18 @@ export function unhang(observed: ObservedState): HealOutcome {
     `etcd has not responded for ${timeText(silentMs)}`,
     evidence,
   );
+}
+
+/**
+ * Whether restarting the unresponsive etcd costs nothing and may end an outage. All of the following must be true:
+ * - Another member responds, but none can serve a linearizable read. If none responded, this agent might be at fault.
+ * - This process has responded before. A process that waits for quorum at startup is silent, but not hung.
+ * - The member's WAL is still on disk. Otherwise, the process may hold the only copy of its data.
+ */
+function mayRestoreQuorum({ cluster, service, data, me }: ObservedState): boolean {
+  const isLost = cluster.kind === 'unknown' && cluster.answering > 0 && cluster.reading === 0;
+  const hasWal = data.wal.kind === 'present' && data.wal.memberId === me.memberId;
+  return isLost && service.hasServed === true && hasWal;
 }
 
 /**
