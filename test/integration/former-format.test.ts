@@ -50,11 +50,11 @@ accepts() {
 members() { (for port in 2410 2411 2412; do accepts $1 $port $2 && echo & done; wait) | wc -l; }
 clients() { echo "$1: kept $(members kept 30s), revoked $(members revoked 2s)"; }
 echo "keys: $(keys)"
-coordinator status
+coordinator status || test $? = 3
 coordinator audit list
 coordinator --state imported state import state.sealed --passphrase-file passphrase
 diff -r -x ledger.json imported/ca "$COORDINATOR_STATE/ca"
-coordinator --state imported status
+coordinator --state imported status || test $? = 3
 clients opened
 coordinator certs rotate-ca --yes
 clients rotated

@@ -35,6 +35,8 @@ export interface VerdictInputs {
   readonly isStale?: boolean;
   /** Whether an adoption has taken only some nodes. The health of the other members is then unknown. */
   readonly isTaking?: boolean;
+  /** Whether an interrupted change has left the cluster partly changed. */
+  readonly isUnfinished?: boolean;
   readonly writesFail?: boolean;
   /** True if a restore changed the authentication settings and the operator has not yet confirmed the change. */
   readonly authChanged?: boolean;
@@ -65,7 +67,7 @@ export function verdictOf(inputs: VerdictInputs): Verdict {
   if (!bootstrapped) return 'failed';
   const isWhole =
     missing === 0 && allAgents && alarms.length === 0 && !certificateEnds && !inputs.snapshotsOverdue;
-  if (healthy === voters)
+  if (healthy === voters && inputs.isUnfinished !== true)
     return isWhole && !inputs.writesFail && !inputs.authChanged && !inputs.trustDiffers ? 'ok' : 'degraded';
   if (healthy >= quorum(voters)) return 'degraded';
   if (inputs.tlsHidesQuorum === true) return 'identity';

@@ -229,9 +229,9 @@ export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]
   for (const line of uploadAdvice(status)) next.add(line);
   for (const line of webhookAdvice(status.webhook)) next.add(line);
   const commands = withoutCommand([...next], 'status').map((line) => `next: ${line}`);
-  // `explain` describes repairs, so it does not help if all nodes are healthy and snapshots are overdue.
+  // `explain` describes repairs, so it does not help if all nodes are healthy.
   const explain =
-    isBackupOverdue(status) && status.unwell === undefined
+    (isBackupOverdue(status) || status.unfinished !== undefined) && status.unwell === undefined
       ? []
       : [
           `next: ${refusals.memberUnhealthy({ node: unwell }).next}   # shows the node's repair status and suggested actions`,

@@ -16,6 +16,7 @@ import { reachabilityRows } from './reachability.js';
 import { scheduledSnapshots } from './scheduled-snapshots.js';
 import type { Trust } from './trust.js';
 import { diagnoseTrust, remedyFor } from './trust.js';
+import { isPartlyApplied } from './unfinished-change.js';
 import { type UploadedSnapshots, uploadedSnapshots } from './uploaded-snapshots.js';
 import { countVoters, type VoterCounts, verdictOf } from './verdict.js';
 
@@ -105,6 +106,9 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
       bootstrapped: record !== undefined,
       isStale: stale !== undefined,
       isTaking,
+      isUnfinished:
+        (unfinished !== undefined && isPartlyApplied(unfinished, record)) ||
+        healing.some((each) => missedEndOfRestore(each, record)),
       tlsHidesQuorum: trust.hidesQuorum,
       trustDiffers: trust.next.length > 0,
       writesFail: failedWrites.length > 0,
@@ -165,6 +169,13 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
 function withoutRefutedLoss(status: HealStatus, members: readonly MemberRow[]): HealStatus {
   const serves = members.some(({ name, health }) => name === status.node && health === 'healthy');
   return serves ? { ...status, waiting: status.waiting.filter(({ rule }) => rule !== 'quorumLost') } : status;
+}
+
+/** Such an agent still suspends healing, even if its member is healthy. */
+function missedEndOfRestore({ view, waiting }: HealStatus, record: ClusterRecord | undefined): boolean {
+  const isOutdated =
+    record !== undefined && record.underWay === undefined && view.generation < record.generation;
+  return isOutdated && waiting.some(({ rule }) => rule === 'operation');
 }
 
 function isVoter(nodeAddress: NodeAddress, members: readonly Member[]): boolean {

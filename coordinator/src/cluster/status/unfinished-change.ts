@@ -2,8 +2,11 @@
 import { storedCommand } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import { interruptedChange, runningCommand } from '../../store/audit/audit-log.js';
+import { readRotation } from '../../store/ca/rotation-record.js';
+import type { ClusterRecord } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import { readClusterRecord } from '../core/open-cluster.js';
+import { resumeRotation } from './rotation.js';
 
 export interface UnfinishedChange {
   readonly action: string;
@@ -17,15 +20,31 @@ export interface UnfinishedChange {
  */
 const notResumedFromLog = /^(restore|recover|certs rotate-ca|auth)\b/;
 
+const rotationAction = 'certs rotate-ca';
+
 /**
  * Returns the interrupted operation, if any. Always returns undefined while another command is running, because an
  * operation in progress looks the same as an interrupted one.
  */
 export async function unfinishedChange(state: StateDir): Promise<UnfinishedChange | undefined> {
   if ((await runningCommand(state)) !== undefined) return undefined;
-  const found = await recordedChange(state);
+  const found = (await recordedChange(state)) ?? (await interruptedRotation(state));
   // Check again for a running command, in case one started while we were reading the state directory.
   return found === undefined || (await runningCommand(state)) !== undefined ? undefined : found;
+}
+
+/**
+ * Whether the interruption left the cluster partly changed. Only an operator can finish such a change. Other commands,
+ * such as a killed `restart`, leave a consistent cluster.
+ */
+export function isPartlyApplied({ action }: UnfinishedChange, record: ClusterRecord | undefined): boolean {
+  const { underWay, moving = [], rollout = [] } = record ?? {};
+  return action === rotationAction || underWay !== undefined || moving.length + rollout.length > 0;
+}
+
+async function interruptedRotation(state: StateDir): Promise<UnfinishedChange | undefined> {
+  const [next] = resumeRotation(await readRotation(state));
+  return next === undefined ? undefined : { action: rotationAction, next };
 }
 
 async function recordedChange(state: StateDir): Promise<UnfinishedChange | undefined> {
