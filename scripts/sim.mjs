@@ -3,6 +3,7 @@
 // code 0 only when every seed passed. `--scenarios` runs the scenarios instead, `--scenario NAME [--version V]` those whose
 // names contain NAME. `--restores`: each seed restores the whole cluster, under faults;
 // `--changes`: each changes its settings, version, addresses or nodes; `--maintenance`: a write load fills each database.
+// `--pairs` runs each modelled pair of faults with N seeds (default 3), and `--pair NAME` those whose names contain NAME.
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -16,7 +17,7 @@ const logLinesMax = 60;
 await runScript(async () => {
   const { values } = parseArgs({
     options: {
-      seeds: { type: 'string', default: '1000' },
+      seeds: { type: 'string' },
       from: { type: 'string', default: '1' },
       jobs: { type: 'string', default: String(Math.min(2, availableParallelism())) },
       plant: { type: 'string' },
@@ -26,9 +27,13 @@ await runScript(async () => {
       restores: { type: 'boolean', default: false },
       changes: { type: 'boolean', default: false },
       maintenance: { type: 'boolean', default: false },
+      pairs: { type: 'boolean', default: false },
+      pair: { type: 'string' },
       verbose: { type: 'boolean', default: false },
     },
   });
+  const arePairs = values.pairs || values.pair !== undefined;
+  values.seeds ??= arePairs ? '3' : '1000';
   const whole = (name) => {
     if (/^[1-9]\d*$/.test(values[name])) return Number(values[name]);
     throw new Failure({
@@ -41,7 +46,7 @@ await runScript(async () => {
   await prepare();
   const worlds = join(root, 'test/dist/worlds/simulated');
   const { runMany } = await import(join(worlds, 'run-many.js'));
-  const { scenarioJobs, seedJobs } = await import(join(worlds, 'jobs.js'));
+  const { pairJobs, scenarioJobs, seedJobs } = await import(join(worlds, 'jobs.js'));
   const { plants } = await import(join(worlds, 'plants.js'));
   const { changePlants } = await import(join(worlds, 'change-plants.js'));
   const { maintenancePlants } = await import(join(worlds, 'maintenance-plants.js'));
@@ -58,7 +63,19 @@ await runScript(async () => {
   const areScenarios = values.scenarios || values.scenario !== undefined;
   const jobs = areScenarios
     ? chosen(scenarioJobs('all'), values.scenario, values.version)
-    : seedJobs(from, seeds, values.plant, values.maintenance ? maintenanceSeed : operatedBy[kind]);
+    : arePairs
+      ? pairJobs(from, seeds, values.pair)
+      : seedJobs(from, seeds, values.plant, values.maintenance ? maintenanceSeed : operatedBy[kind]);
+  if (arePairs) {
+    const { unmodelledRows } = await import(join(worlds, 'run-pair.js'));
+    console.log(`not modelled: ${unmodelledRows.join(', ')}`);
+  }
+  if (jobs.length === 0)
+    throw new Failure({
+      what: `there is no modelled pair "${values.pair}"`,
+      where: 'npm run sim',
+      next: 'npm run test:pairs -- --list',
+    });
   const startedMs = performance.now();
   let passed = 0;
   let acts = 0;

@@ -27,14 +27,24 @@ const commandPattern = /coordinator --state \S+ (.+?)(?=[;,:] | +#| again| to | 
 
 /** The first piece of advice in the output of `args` that changes something. */
 export function adviceIn(output: string, args: readonly string[]): Advice | undefined {
-  const lines = [...output.matchAll(/^ *(?:next|then): +(.*(?:\n {9}.*)*)/gm)].flatMap(([, text]) =>
+  return adviceLines(output)
+    .map((line) => interpret(line, args))
+    .find((advice) => advice !== undefined);
+}
+
+export function adviceLines(output: string): string[] {
+  return [...output.matchAll(/^ *(?:next|then): +(.*(?:\n {9}.*)*)/gm)].flatMap(([, text]) =>
     text!.split('\n'),
   );
-  return lines.map((line) => interpret(line, args)).find((advice) => advice !== undefined);
+}
+
+/** The arguments of each coordinator command in a line of advice. */
+export function commandsIn(line: string): string[] {
+  return [...line.matchAll(commandPattern)].map(([, command]) => command!);
 }
 
 function interpret(line: string, args: readonly string[]): Advice | undefined {
-  const commands = [...line.matchAll(commandPattern)].map(([, command]) => command!);
+  const commands = commandsIn(line);
   const prose = line.replace(commandPattern, '');
   const minor = /install etcd (\d\.\d+)\.\d+ or (?:newer|a later)/.exec(prose)?.[1];
   if (minor !== undefined) return { kind: 'installPatch', minor };

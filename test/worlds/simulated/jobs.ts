@@ -1,6 +1,7 @@
 /** What there is to run, as jobs for run-many.ts. */
 import { scenarios } from '../../scenarios/index.js';
 import { scenarioPlants } from './plants.js';
+import { simulatedPairs } from './run-pair.js';
 import type { Job } from './seed-worker.js';
 
 /** One version of each rule that differs: voters only, learners, and both ways of judging an add. */
@@ -19,6 +20,14 @@ export function seedJobs(from: number, count: number, plant?: string, kind = '')
     twice: plant === undefined && (from + index) % repeatedEvery === 0,
     ...(plant === undefined ? {} : { plant }),
   }));
+}
+
+/** Runs `count` seeds of each modelled pair whose name contains `pattern`. */
+export function pairJobs(from: number, count: number, pattern = ''): Job[] {
+  return simulatedPairs
+    .filter(({ name }) => name.includes(pattern))
+    .flatMap(({ name }) => Array.from({ length: count }, (_, index) => ({ name, seed: from + index })))
+    .map((job, at) => ({ kind: 'pair', ...job, twice: (at + 1) % repeatedEvery === 0 }));
 }
 
 /**

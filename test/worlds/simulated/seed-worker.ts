@@ -7,6 +7,7 @@ import { changePlants, type Planted } from './change-plants.js';
 import { maintenancePlants } from './maintenance-plants.js';
 import { plants, scenarioPlants } from './plants.js';
 import { runMaintenance } from './run-maintenance.js';
+import { runPair } from './run-pair.js';
 import { runScenario } from './run-scenario.js';
 import { maintenanceSeed, runSeed, type Verdict } from './run-seed.js';
 import type { ServiceFlavour } from './sim-services.js';
@@ -14,6 +15,13 @@ import type { ServiceFlavour } from './sim-services.js';
 /** `twice`: a second run must give the same log. */
 export type Job =
   | { readonly kind: 'seed'; readonly seed: string; readonly plant?: string; readonly twice: boolean }
+  | {
+      readonly kind: 'pair';
+      readonly name: string;
+      readonly seed: number;
+      readonly plant?: never;
+      readonly twice: boolean;
+    }
   | {
       readonly kind: 'scenario';
       readonly name: string;
@@ -96,6 +104,7 @@ async function runOnce(job: Job): Promise<JobResult> {
 }
 
 function once(job: Job): Promise<Verdict> {
+  if (job.kind === 'pair') return runPair(job.name, job.seed);
   if (job.kind === 'seed')
     return (job.seed.startsWith(maintenanceSeed) ? runMaintenance : runSeed)(
       job.seed,

@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { scenarios } from '../../scenarios/index.js';
 import { thorough } from '../../support/thorough.js';
 import { expectNone } from './expect-none.js';
-import { scenarioJobs, seedJobs } from './jobs.js';
+import { pairJobs, scenarioJobs, seedJobs } from './jobs.js';
 import { maintenanceSeed, operatedBy } from './run-seed.js';
 
 const seeds = 300;
@@ -38,6 +38,14 @@ describe('whatever happens to a cluster', () => {
 describe('automatic maintenance', () => {
   it('reclaims space under faults without costing quorum or data', { timeout: 40 * minutes }, async () => {
     await expectNone(seedJobs(1, maintenanceSeeds, undefined, maintenanceSeed));
+  });
+});
+
+describe('a condition and a missing part at once', () => {
+  it('writes return during every modelled pair of faults, and none is lost', {
+    timeout: 40 * minutes,
+  }, async () => {
+    await expectNone(pairJobs(1, thorough ? 20 : 1));
   });
 });
 

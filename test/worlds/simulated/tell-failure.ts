@@ -22,10 +22,12 @@ export function tellFailure({ job, failures, log }: JobResult, logLinesMax: numb
 }
 
 function nameOf(job: Job): string {
+  if (job.kind === 'pair') return `${job.name}, seed ${job.seed}`;
   return job.kind === 'seed' ? `seed ${job.seed}` : `${job.name} (${job.version}, ${job.flavour})`;
 }
 
 function commandOf(job: Job): string {
+  if (job.kind === 'pair') return `npm run sim -- --pair ${job.name} --seeds 1 --from ${job.seed} --verbose`;
   const what =
     job.kind === 'seed'
       ? [

@@ -1,0 +1,145 @@
+/** An operator who knows nothing about the faults: runs `status`, pastes the advised commands and judges the advice. */
+import { type Outcome, sleep, type TestCluster } from '../../support/index.js';
+import { adviceLines, commandsIn } from '../careless/advice.js';
+import { commandsMax } from './tables.js';
+
+/** The commands that the operator pastes, with the flags that answer their prompts. */
+const changing: Readonly<Record<string, readonly string[]>> = {
+  apply: ['--yes'],
+  restart: ['--yes'],
+  compact: ['--yes'],
+  defrag: ['--yes'],
+  'quota set': ['--yes'],
+  'member remove': ['--yes'],
+  'certs rotate-ca': ['--yes'],
+  'alarm disarm': [],
+  'heal resume': [],
+  'state refresh': [],
+  'restore --resume': [],
+};
+/** Read-only commands that lead to more advice. */
+const reading = /^(alarm list|explain etcd\d+)$/;
+/** Alternatives and conditional advice. */
+const optional = /^(or\b|if |once |no action|to roll back)/;
+/** A refusal that tells the operator what must happen before another attempt. */
+const precondition = /^on etcd\d+: |\bonce |^getent /;
+const otherState = /newer state|after the CA change/;
+
+/** Ends a stuck test. Without quorum, an agent waits a minute for a dead host before it starts etcd. */
+const phaseMsMax = 240_000;
+/** Agents need a few rounds to notice the effect of a command, so `status` may repeat its advice for a while. */
+const repeatMsMax = 30_000;
+
+export interface Phase {
+  /** For messages, such as "writes are back". */
+  readonly goal: string;
+  /** `status` is the outcome of the latest `coordinator status`. Throws if the oracle is violated. */
+  isReached(status: Outcome): Promise<boolean>;
+  /** The operator also tries the advice that remains when the goal is reached, to check that it does not loop. */
+  readonly exhaustsAdvice?: true;
+  /** Matches conditional advice that applies. */
+  readonly alsoFollows?: RegExp | undefined;
+}
+
+interface Attempt {
+  readonly atMs: number;
+  /** It was refused, and its advice names what the operator must wait for. */
+  readonly isDeferred: boolean;
+}
+
+export class Operator {
+  /** The last output of each command, without its numbers. Repeated output is not logged. */
+  private readonly logged = new Map<string, string>();
+
+  constructor(
+    private readonly cluster: TestCluster,
+    private stateDir: string,
+    private readonly log: (line: string) => void,
+    /** Appended to `restore --resume`, whose default wait for a member that cannot start is five minutes. */
+    private readonly resumeFlags: readonly string[],
+  ) {}
+
+  /** The state directory that the operator uses now. */
+  get state(): string {
+    return this.stateDir;
+  }
+
+  /** Returns the commands that were needed to reach the goal. */
+  async reach(phase: Phase): Promise<string[]> {
+    const attempts = new Map<string, Attempt>();
+    const needed: string[] = [];
+    let advised: string[] = [];
+    for (const untilMs = performance.now() + phaseMsMax; performance.now() < untilMs; ) {
+      const status = await this.run('status');
+      const isReached = await phase.isReached(status);
+      if (isReached && (phase.exhaustsAdvice !== true || status.code === 0)) return needed;
+      if (this.switchesState(status)) continue;
+      const ofStatus = await this.commandsOf(status, phase);
+      const command = [...advised, ...ofStatus].find((each) => !attempts.has(each));
+      if (command === undefined) {
+        const repeated = ofStatus.find((each) => !attempts.get(each)!.isDeferred);
+        if (repeated === undefined && isReached) return needed;
+        if (repeated !== undefined && performance.now() - attempts.get(repeated)!.atMs > repeatMsMax)
+          throw new Error(`the advice loops: status still advises ${repeated}`);
+        await sleep(2_000);
+        continue;
+      }
+      if (!isReached && needed.push(command) > commandsMax)
+        throw new Error(`${commandsMax} commands were not enough until ${phase.goal}: ${needed.join('; ')}`);
+      const outcome = await this.run(command, this.flagsOf(command));
+      const isDeferred =
+        outcome.code !== 0 && adviceLines(outcome.stderr).some((line) => precondition.test(line));
+      attempts.set(command, { atMs: performance.now(), isDeferred });
+      advised = await this.commandsOf(outcome, phase);
+    }
+    throw new Error(`neither the agents nor the advice achieved that ${phase.goal}`);
+  }
+
+  private switchesState({ stderr }: Outcome): boolean {
+    if (this.stateDir === this.cluster.stateDir || !otherState.test(adviceLines(stderr)[0] ?? ''))
+      return false;
+    this.log('the operator switches to the current state directory');
+    this.stateDir = this.cluster.stateDir;
+    return true;
+  }
+
+  /** The changing commands that the output advises, directly or through read-only commands, in the printed order. */
+  private async commandsOf(outcome: Outcome, phase: Phase, read = new Set<string>()): Promise<string[]> {
+    const found: string[] = [];
+    const explained = outcome.stdout.split(/^What you can do.*\n/m)[1]?.split('\n') ?? [];
+    for (const line of [...adviceLines(`${outcome.stdout}\n${outcome.stderr}`), ...explained]) {
+      if (optional.test(line.trim()) && phase.alsoFollows?.test(line) !== true) continue;
+      for (const command of commandsIn(line.split(/; once /)[0]!)) {
+        if (reading.test(command) && !read.has(command))
+          found.push(...(await this.commandsOf(await this.run(command), phase, read.add(command))));
+        else if (nameOf(command) !== undefined && !/\b(NODE|FILE|SIZE|N)\b|--dry-run/.test(command))
+          found.push(command.replace(' --yes', ''));
+      }
+    }
+    return found;
+  }
+
+  private flagsOf(command: string): readonly string[] {
+    return command === 'restore --resume' ? this.resumeFlags : changing[nameOf(command)!]!;
+  }
+
+  private async run(command: string, flags: readonly string[] = []): Promise<Outcome> {
+    const outcome = await this.cluster.coordinator([...command.split(' '), ...flags], {
+      stateDir: this.stateDir,
+    });
+    const headline =
+      command === 'status'
+        ? outcome.stdout.split('\n')[0]
+        : outcome.stdout.replace(/^Seen by.*?^Next:/ms, 'Next:');
+    const output = `${headline}\n${outcome.stderr}`.trim().replaceAll(this.cluster.dir, '.');
+    const gist = output.replace(/[\d.]+/g, '');
+    if (this.logged.get(command) === gist) return outcome;
+    this.logged.set(command, gist);
+    this.log(`$ coordinator ${command}   # exit ${outcome.code}\n${output.replace(/^/gm, '    ')}`);
+    return outcome;
+  }
+}
+
+function nameOf(command: string): string | undefined {
+  return Object.keys(changing).find((name) => `${command} `.startsWith(`${name} `));
+}

@@ -1,0 +1,196 @@
+/** The rows of tables.ts on a loopback cluster. */
+import { once } from 'node:events';
+import { cpSync, readFileSync, rmSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+import { EtcdError } from '@etcd-agent/etcd';
+import {
+  describeOutcome,
+  killAndWait,
+  mountSmall,
+  type TestCluster,
+  type TestNode,
+  waitFor,
+} from '../../support/index.js';
+import { askEtcd } from '../loopback/etcd-access.js';
+import { hang, powerOff } from '../loopback/faults.js';
+import { privateNames } from './private-names.js';
+import type { ConditionName, MissingPartName } from './tables.js';
+
+export interface Scene {
+  readonly cluster: TestCluster;
+  /** The nodes that the fault affects. */
+  readonly on: readonly TestNode[];
+  /** Registers a cleanup, which runs when all processes have exited. */
+  readonly defer: (cleanup: () => void) => void;
+}
+
+export interface RealFault {
+  /** Runs before the bootstrap. */
+  readonly arrange?: () => void;
+  /** Runs on the healthy cluster, before either fault. */
+  readonly prepare?: () => Promise<void>;
+  readonly inject: () => Promise<void>;
+  /** The work on a host that ends the fault. Omitted if agents or commands must end it. */
+  readonly repair?: () => Promise<void> | void;
+}
+
+const waitMsMax = 120_000;
+
+export const realConditions: Readonly<Record<ConditionName, (scene: Scene) => RealFault>> = {
+  nospace: ({ cluster }) => noSpace(cluster, ''),
+  'nospace-with-maintenance': ({ cluster }) => noSpace(cluster, 'maintenance: { emergencyRetention: 3 }\n'),
+  'full-disk': fullDisk,
+  'hung-member': ({ on }) => ({ inject: async () => on.forEach(hang) }),
+  'hung-majority': ({ on }) => ({ inject: async () => on.forEach(hang) }),
+  'paused-healing': ({ cluster, on }) => ({
+    async inject() {
+      await cluster.must(['heal', 'pause', '--for', '2h', '--reason', 'maintenance']);
+      on.forEach(hang);
+    },
+  }),
+  'interrupted-apply': ({ cluster }) => ({
+    // The leader is restarted last, so etcd0 is the first.
+    prepare: async () => void (await cluster.must(['member', 'move-leader', cluster.nodes.at(-1)!.name])),
+    inject() {
+      edit(cluster, 'etcd: {', 'etcd: { snapshotCount: 5000,');
+      return killAt(cluster, ['apply', '-f', cluster.topologyFile, '--yes'], /^Restart \w+: done/);
+    },
+  }),
+  'interrupted-rotation': ({ cluster, on: [first] }) => ({
+    async inject() {
+      const before = first!.read('etc', 'peer.pem');
+      const running = cluster.startCoordinator(['certs', 'rotate-ca', '--yes']);
+      const isInstalled = () => first!.read('etc', 'peer.pem') !== before;
+      await waitFor('the first new certificate', isInstalled, waitMsMax, 5);
+      running.kill('SIGKILL');
+      await running.ended;
+    },
+  }),
+  'interrupted-restore': ({ cluster }) => restoreUntil(cluster, /^Restore the snapshot on every node/),
+  'unverified-restore': ({ cluster }) => restoreUntil(cluster, /^Wait until all members are healthy/),
+  'dns-outage': ({ cluster }) => {
+    const names = privateNames();
+    return {
+      arrange() {
+        names.publish(cluster.nodes.map(({ name }) => `${name}.pairs.test`));
+        for (const { name } of cluster.nodes)
+          edit(
+            cluster,
+            `${name}, address: 127.0.0.1`,
+            `${name}, address: ${name}.pairs.test, ips: [127.0.0.1]`,
+          );
+      },
+      inject: async () => names.publish([]),
+      repair: () => names.publish(cluster.nodes.map(({ name }) => `${name}.pairs.test`)),
+    };
+  },
+};
+
+export const realMissingParts: Readonly<Record<MissingPartName, (scene: Scene) => RealFault>> = {
+  'agent-stopped': ({ on: [node] }) => ({
+    inject: () => node!.endAgent('SIGTERM'),
+    repair: async () => void (await node!.startAgent()),
+  }),
+  'agent-frozen': ({ on: [node] }) => ({
+    inject: async () => node!.pauseAgent(),
+    repair: () => node!.resumeAgent(),
+  }),
+  'etcd-down': ({ on: [node], defer }) => {
+    const squatter = createServer((socket) => socket.destroy());
+    defer(() => squatter.close());
+    return {
+      async inject() {
+        node!.pauseAgent();
+        await Promise.all(node!.etcdPids().map(killAndWait));
+        await once(squatter.listen(node!.ports.peer, node!.address), 'listening');
+        node!.resumeAgent();
+      },
+      repair: () => void squatter.close(),
+    };
+  },
+  'host-dead': ({ on: [node] }) => ({
+    inject: () => powerOff(node!),
+    async repair() {
+      rmSync(node!.runDir, { recursive: true, force: true });
+      await node!.startAgent();
+    },
+  }),
+  'host-lost': ({ on: [node] }) => ({ inject: () => powerOff(node!) }),
+  'stale-state': ({ cluster }) => ({
+    async prepare() {
+      cpSync(cluster.stateDir, staleCopyOf(cluster), { recursive: true });
+      edit(cluster, 'healing: {', 'healing: { repairsPerDayMax: 9,');
+      await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
+    },
+    inject: async () => {},
+  }),
+};
+
+export function staleCopyOf(cluster: TestCluster): string {
+  return join(cluster.dir, 'stale-copy');
+}
+
+function noSpace(cluster: TestCluster, maintenance: string): RealFault {
+  return {
+    arrange: () => edit(cluster, 'etcd: {', `${maintenance}etcd: { quotaBackendBytes: ${16 * 1024 ** 2},`),
+    async inject() {
+      const isFull = async () => (await overwrite(cluster, cluster.nodes[0]!))?.kind === 'alarmed';
+      await waitFor('the NOSPACE alarm', isFull, waitMsMax);
+    },
+  };
+}
+
+function fullDisk({ cluster, on, defer }: Scene): RealFault {
+  const node = on[0]!;
+  const disk = mountSmall(node.dataDir, '600m', (why) => {
+    throw new Error(why);
+  });
+  defer(() => disk.unmount());
+  return {
+    async inject() {
+      const pid = node.etcdPid();
+      disk.fill();
+      const hasCrashed = async () => {
+        await overwrite(cluster, cluster.nodes[1]!);
+        return node.etcdPid() !== pid;
+      };
+      await waitFor('etcd to crash on the full disk', hasCrashed, waitMsMax);
+    },
+    repair: () => disk.empty(),
+  };
+}
+
+function restoreUntil(cluster: TestCluster, phase: RegExp): RealFault {
+  return {
+    async inject() {
+      const file = join(cluster.dir, 'snapshot.db');
+      await cluster.must(['snapshot', 'save', file]);
+      await killAt(cluster, ['restore', file, '--yes', '--confirm', cluster.name], phase);
+    },
+  };
+}
+
+async function killAt(cluster: TestCluster, args: readonly string[], progress: RegExp): Promise<void> {
+  const running = cluster.startCoordinator(args);
+  running.onLine((line) => {
+    if (progress.test(line)) running.kill('SIGKILL');
+  });
+  const outcome = await running.ended;
+  if (outcome.signal === null) throw new Error(`${args[0]} was not interrupted: ${describeOutcome(outcome)}`);
+}
+
+/** Writes 1 MB to the same key. Returns the error if etcd does not acknowledge the write. */
+async function overwrite(cluster: TestCluster, through: TestNode): Promise<EtcdError | undefined> {
+  try {
+    await askEtcd(cluster, through, (admin) => admin.put('large', 'x'.repeat(1_000_000)));
+    return undefined;
+  } catch (error) {
+    if (error instanceof EtcdError) return error;
+    throw error;
+  }
+}
+
+function edit(cluster: TestCluster, from: string, to: string): void {
+  cluster.writeTopology(readFileSync(cluster.topologyFile, 'utf8').replace(from, to));
+}

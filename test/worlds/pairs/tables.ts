@@ -1,0 +1,102 @@
+/**
+ * Generates the pairs of faults from two tables: a condition of the cluster and a missing part. Each world implements
+ * the rows in a record that is keyed by these names, so a new row does not compile until both worlds have handled it.
+ */
+
+interface Condition {
+  /** The nodes that it affects first or exclusively, counted from etcd0. Omitted if it affects all nodes alike. */
+  readonly victims?: 'one' | 'majority';
+  /** Only work on the victim's host ends the condition, and the member is down until then. */
+  readonly needsRepair?: true;
+  /** The agents could end the condition at once, so the part goes missing first. */
+  readonly comesSecond?: true;
+}
+
+interface MissingPart {
+  readonly takes: 'agent' | 'member' | 'state';
+}
+
+const conditionRows = {
+  /** One key is overwritten until the alarm is raised, in a topology without `maintenance`. */
+  nospace: { comesSecond: true },
+  'nospace-with-maintenance': { comesSecond: true },
+  'full-disk': { victims: 'one', needsRepair: true },
+  'hung-member': { victims: 'one' },
+  'hung-majority': { victims: 'majority' },
+  /** A member hangs during the pause. */
+  'paused-healing': { victims: 'one' },
+  /** The coordinator is killed when the first member has the new settings. */
+  'interrupted-apply': { victims: 'one' },
+  /** The coordinator is killed when the first node has certificates from the new CAs. */
+  'interrupted-rotation': { victims: 'one' },
+  /** The coordinator is killed when every member is stopped and its data is moved aside. */
+  'interrupted-restore': {},
+  /** The coordinator is killed when the restored members have started, but healing is still suspended. */
+  'unverified-restore': {},
+  'dns-outage': {},
+} as const satisfies Record<string, Condition>;
+
+const missingPartRows = {
+  'agent-stopped': { takes: 'agent' },
+  'agent-frozen': { takes: 'agent' },
+  /** etcd cannot run, although its agent does. */
+  'etcd-down': { takes: 'member' },
+  'host-dead': { takes: 'member' },
+  /** The host never returns. */
+  'host-lost': { takes: 'member' },
+  'stale-state': { takes: 'state' },
+} as const satisfies Record<string, MissingPart>;
+
+export type ConditionName = keyof typeof conditionRows;
+export type MissingPartName = keyof typeof missingPartRows;
+
+export interface Pair {
+  /** For example `full-disk+host-dead@other`. */
+  readonly name: string;
+  readonly condition: ConditionName;
+  readonly missing: MissingPartName;
+  readonly nodes: 3 | 5;
+  readonly victims: readonly string[];
+  /** The node whose part is missing. */
+  readonly missingOn: string;
+  readonly isMissingFirst: boolean;
+  readonly needsRepair: boolean;
+}
+
+/** The most commands that may be needed to bring writes back, and again to return to a healthy cluster. */
+export const commandsMax = 3;
+
+export const pairs: readonly Pair[] = namesOf(conditionRows).flatMap((condition) =>
+  namesOf(missingPartRows).flatMap((missing) => placements(condition, missing)),
+);
+
+/** The pairs whose names contain one of `patterns`; all pairs if there is no pattern. */
+export function pairsNamed(patterns: readonly string[]): readonly Pair[] {
+  return pairs.filter(({ name }) => patterns.length === 0 || patterns.some((each) => name.includes(each)));
+}
+
+/** Every pair leaves a majority of hosts that are reachable and have intact data, so the oracle always applies. */
+function placements(condition: ConditionName, missing: MissingPartName): Pair[] {
+  const { victims, needsRepair, comesSecond }: Condition = conditionRows[condition];
+  const { takes }: MissingPart = missingPartRows[missing];
+  const places = victims === undefined || takes === 'state' ? [''] : ['@same', '@other'];
+  return places.map((place) => {
+    const takesAnother = place === '@other' && takes === 'member';
+    const nodes = takesAnother && (needsRepair === true || victims === 'majority') ? 5 : 3;
+    const count = victims === 'majority' ? (nodes + 1) / 2 : victims === 'one' ? 1 : 0;
+    return {
+      name: `${condition}+${missing}${place}`,
+      condition,
+      missing,
+      nodes,
+      victims: Array.from({ length: count }, (_, at) => `etcd${at}`),
+      missingOn: place === '@same' ? 'etcd0' : `etcd${nodes - 1}`,
+      isMissingFirst: comesSecond === true && takes !== 'state',
+      needsRepair: needsRepair === true,
+    };
+  });
+}
+
+function namesOf<T extends object>(rows: T): (keyof T)[] {
+  return Object.keys(rows) as (keyof T)[];
+}
