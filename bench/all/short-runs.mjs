@@ -44,6 +44,16 @@ export const shortRuns = {
         beside(`coordinator status, ${name}`, statusMs, bareNodeMs, statusRatio, '≤ 6'),
       ]),
   },
+  clients: {
+    args: ['--keys', '60000', '--only', 'restart,compact,defrag'],
+    rows: ({ results }) =>
+      results.map(({ name, writePauseMs }) => ({
+        what: `${name}, longest write pause`,
+        median: `${writePauseMs} ms`,
+        floor: '',
+        target: 'no lease lost',
+      })),
+  },
   data: {
     args: ['--only', 'restore', '--rounds', '3'],
     rows: ({ restore: { outageMs, oursMs, floorMs, outageRatio } }) => [

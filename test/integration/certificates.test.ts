@@ -65,7 +65,7 @@ describe('certificates', () => {
     const due = await world.cluster.must(['certs', 'renew', '--due']);
     expect(due.stdout).toContain('no certificate was renewed');
     const stop = await knock(world.cluster, 6, 101);
-    const { written } = await world.round(async () => {
+    const { written } = await world.roundWithoutOutage(async () => {
       for (let round = 0; round < 3; round += 1) await world.cluster.must(['certs', 'renew']);
     });
     const { answered, failures } = await stop();

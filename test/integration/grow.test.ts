@@ -121,7 +121,7 @@ test('loses a node only where its member was removed by name before', async () =
   const refused = await cluster.coordinator(['apply', '-f', file]);
   expect(refused.code, describeOutcome(refused)).toBe(6);
   expect(refused.stderr).toMatch(/etcd3, etcd4 are still members/);
-  await world.round(
+  await world.roundWithoutOutage(
     async () => {
       for (const name of ['etcd3', 'etcd4']) await cluster.must(['member', 'remove', name, '--yes']);
       await cluster.must(['apply', '-f', file]);

@@ -60,7 +60,7 @@ test('with one host gone a second member may be neither removed nor replaced: re
 test('a member that is replaced comes back under a new id, its former data is kept', async () => {
   const oldId = await world.memberId(third!);
   let replaced: Document = {};
-  await world.round(
+  await world.roundWithoutOutage(
     async () => {
       replaced = await told(['member', 'replace', third!.name, '--yes', '--timeout', '60s'], 0);
     },

@@ -11,6 +11,7 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
+import { eventLines } from '../worlds/loopback/agent-record.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
 import { hang } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
@@ -184,6 +185,31 @@ describe('a running cluster of three', () => {
       const refused = await world.cluster.coordinator(['restart', canary.name, '--yes']);
       expect(refused.code, describeOutcome(refused)).toBe(6);
       expect(refused.stderr).toContain(`${down!.name} is not healthy`);
+    });
+  });
+
+  test('leases and watches survive routine operations, with authentication enabled', async () => {
+    const { cluster } = world;
+    const run = (...args: string[]) => cluster.must(args, { cwd: cluster.dir });
+    await run('auth', 'enable', '--yes');
+    await run('certs', 'client', 'retired', '--out', 'retired');
+    const [follower] = (await world.followers()) as [TestNode];
+    await etcdctl(cluster, follower, ['put', '/obsolete/key', 'value']);
+    const hasSnapshot = (node: TestNode) => eventLines(node).some((line) => line.startsWith('done snapshot'));
+    await world.roundWithoutOutage(async () => {
+      // An election on a busy machine can make the transfer fail.
+      const move = () => cluster.coordinator(['member', 'move-leader', follower.name]);
+      await waitFor('a leadership transfer', async () => (await move()).code === 0, 60_000);
+      await run('certs', 'revoke', 'retired', '--yes');
+      await run('data', 'delete', '/obsolete/', '--yes', '--confirm', cluster.name);
+      await run('compact', '--yes');
+      await run('defrag', '--yes');
+      await run('quota', 'set', '1GiB', '--yes');
+      cluster.writeTopology(
+        `${(await run('topology')).stdout}snapshots: { every: 24h, minFreeBytes: 1MiB }\n`,
+      );
+      await run('apply', '-f', cluster.topologyFile, '--yes');
+      await waitFor('a scheduled snapshot', () => world.nodes.some(hasSnapshot), 120_000, 500);
     });
   });
 });

@@ -71,7 +71,7 @@ export function takesAllAndFinishes(
     adoption.expect(0, ...(command === 'take' ? adoption.adopt('take') : ['adopt', 'finish']), '--yes'),
 ): void {
   test('all nodes are taken, and the members keep their IDs and names', async () => {
-    await run('take');
+    await adoption.writer.expectStreamsSurvive(() => run('take'));
     await onAll(adoption.lab, expectManaged);
     expect(await adoption.members()).toEqual(adoption.original);
   });

@@ -1,11 +1,13 @@
 /** An application that keeps its credentials and endpoints, writes continuously, and retries each write. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect } from 'vitest';
+import { StreamClient } from '../../worlds/loopback/stream-client.js';
 import { cleanEnvironment, until } from '../lab/commands.js';
-import { checkout, labNamespace } from '../lab/places.js';
+import { checkout, labNamespace, runDir } from '../lab/places.js';
 import { type Client, etcdctl } from './layout.js';
 import type { Report } from './writer-main.js';
 
@@ -18,7 +20,7 @@ export class Writer {
   /** The default prefix is one that Pigsty's application may write to. */
   constructor(
     private client: Client,
-    private readonly prefix = '/pg/written/',
+    readonly prefix = '/pg/written/',
   ) {
     this.child = spawn('ip', ['netns', 'exec', labNamespace, process.execPath, program, prefix], {
       env: cleanEnvironment,
@@ -33,6 +35,26 @@ export class Writer {
     this.child.stdin.write(`${JSON.stringify(client)}\n`);
   }
 
+  get acknowledged(): string[] {
+    return this.reports.filter(({ error }) => error === undefined).map(({ key }) => key);
+  }
+
+  /** Checks that no lease expires during `act` and that a watch misses no write, if the application uses a certificate alone. */
+  async expectStreamsSurvive(act: () => Promise<unknown>): Promise<void> {
+    const { endpoints, tls, login } = this.client;
+    if (tls === undefined || login !== undefined) return void (await act());
+    const pem = (path: string) => readFileSync(path, 'utf8');
+    const credentials = { ca: pem(tls.cacert), cert: pem(tls.cert), key: pem(tls.key) };
+    const launcher = ['ip', 'netns', 'exec', labNamespace];
+    const streams = await StreamClient.startIn(
+      runDir,
+      this,
+      { endpoints: () => endpoints, credentials },
+      launcher,
+    );
+    expect((await streams.during(act)).problems).toEqual([]);
+  }
+
   /** Checks that every endpoint accepts a new write and has all acknowledged ones, and that no write was abandoned. */
   async verify(): Promise<void> {
     const from = this.reports.length + 1;
@@ -44,7 +66,7 @@ export class Writer {
         : { notYet: JSON.stringify(recent.slice(-6)) };
     });
     expect(this.reports.filter(({ error, isFinal }) => isFinal && error !== undefined)).toEqual([]);
-    const acknowledged = this.reports.filter(({ error }) => error === undefined).map(({ key }) => key);
+    const { acknowledged } = this;
     for (const endpoint of this.client.endpoints) {
       const stored = await until(`a read through ${endpoint}`, 60_000, async () => {
         const one = { ...this.client, endpoints: [endpoint] };

@@ -6,6 +6,7 @@ import { connectEtcd, connectKeys, type EtcdAdmin, type Member, prefixRange, quo
 import { namesIn, type TestNode, waitFor } from '../../support/index.js';
 import { journalOf } from '../loopback/agent-record.js';
 import { type EtcdCredentials, etcdCredentials } from '../loopback/etcd-access.js';
+import { StreamClient } from '../loopback/stream-client.js';
 import { Writer } from '../loopback/writer.js';
 import type { Site } from './site.js';
 
@@ -32,7 +33,7 @@ export class Inspector {
 
   constructor(private readonly site: Site) {}
 
-  async whileWriting<T>(act: () => Promise<T>): Promise<T> {
+  async whileWriting<T>(act: (writer: Writer) => Promise<T>): Promise<T> {
     const writer = await Writer.start(
       this.site.cluster,
       `${prefix}${this.writers++}/`,
@@ -40,10 +41,27 @@ export class Inspector {
       this.credentials,
     );
     try {
-      return await act();
+      return await act(writer);
     } finally {
       this.acknowledged.push(...(await writer.stop()).acknowledged);
     }
+  }
+
+  /**
+   * Invariant 1, during a command: no lease expires and a watch misses no write. A watch that reconnects cannot resume at a
+   * compacted revision, so `mayCompact` tells whether the test itself has asked for that.
+   */
+  whileStreaming<T>(act: () => Promise<T>, mayCompact: (result: T) => boolean = () => false): Promise<T> {
+    return this.whileWriting(async (writer) => {
+      const streams = await StreamClient.start(this.site.cluster, writer, {
+        credentials: this.credentials,
+        endpoints: () => this.site.cluster.nodes.flatMap((node) => advertisedURL(node) ?? []),
+      });
+      const { result, problems, expired, isCompacted } = await streams.during(act);
+      if (problems.length > 0 && !(expired === 0 && isCompacted && mayCompact(result)))
+        throw new Error(`invariant 1: ${problems.join('; ')}`);
+      return result;
+    });
   }
 
   /** Invariant 1, during a command: a majority of three or more members is never stopped at once, unless a fault contributes. */
@@ -158,15 +176,20 @@ export class Inspector {
     return request(etcd).finally(() => etcd.close());
   }
 
-  /** Only the running process knows its address: the topology may be ahead of it or behind it. */
   private async connection(node: TestNode) {
-    const pid = node.etcdPid();
-    const environment = pid === undefined ? '' : readFileSync(`/proc/${pid}/environ`, 'utf8');
-    const endpoint = /ETCD_ADVERTISE_CLIENT_URLS=(https:\/\/(?:127[\d.]+|localhost):\d+)/.exec(
-      environment,
-    )?.[1];
+    const endpoint = advertisedURL(node);
     if (endpoint === undefined) throw new Error(`etcd is not running on ${node.name}`);
     return { endpoint, ...this.credentials, deadlineMs: 1_500 };
+  }
+}
+
+/** Only the running process knows its address: the topology may be ahead of it or behind it. */
+function advertisedURL(node: TestNode): string | undefined {
+  try {
+    const environment = readFileSync(`/proc/${node.etcdPid()}/environ`, 'utf8');
+    return /ETCD_ADVERTISE_CLIENT_URLS=(https:\/\/(?:127[\d.]+|localhost):\d+)/.exec(environment)?.[1];
+  } catch {
+    return undefined;
   }
 }
 

@@ -87,7 +87,7 @@ export class Session {
     };
   }
 
-  /** Runs a command under a writing client, waits for the cluster to settle by itself, and checks invariant 2. */
+  /** Runs a command under clients that write, watch and hold leases, waits for the cluster to settle by itself, and checks invariant 2. */
   private async checked(
     args: readonly string[],
     run: () => Promise<Disturbed>,
@@ -100,8 +100,14 @@ export class Session {
       await inspector.settle();
       return result;
     };
-    const disturbed = await inspector.whileWriting(() =>
-      inspector.expectQuorumDuring(runAndSettle, ({ effect }) => effect === 'crash' || effect === 'wipe'),
+    const hadFault = ({ effect }: Disturbed) => effect === 'crash' || effect === 'wipe';
+    const disturbed = await inspector.whileStreaming(
+      () => inspector.expectQuorumDuring(runAndSettle, hadFault),
+      (result) =>
+        (args[0] === 'compact' && hadFault(result)) ||
+        [...before, ...inspector.configuration()].some((line) =>
+          line.includes('ETCD_AUTO_COMPACTION_RETENTION'),
+        ),
     );
     expectOrderlyExit(disturbed);
     // The test itself has replaced the state directory or caused a repair.

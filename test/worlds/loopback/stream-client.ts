@@ -37,11 +37,17 @@ export interface StreamReport {
   readonly expired: number;
   /** Leases that etcd revoked or that had no renewal for a whole TTL. Lock libraries give up in both cases. */
   readonly lost: number;
+  /** The longest time between two renewals of a lease. Without a stall, a little more than a third of the TTL. */
+  readonly renewalGapMs: number;
   /** Acknowledged writes that the watch did not deliver. */
   readonly missed: number;
+  /** The watch could not resume because its next revision had been compacted. */
+  readonly isCompacted: boolean;
   /** Empty if no lease expired and the watch delivered every acknowledged write once and in order. */
   readonly problems: readonly string[];
 }
+
+type Writes = Pick<Writer, 'prefix'> & { readonly acknowledged: readonly string[] };
 
 interface WatchEvent {
   readonly key: string;
@@ -71,36 +77,51 @@ export class StreamClient {
   private watch: Running | undefined;
   private isCompacted = false;
   private firstWrite = 0;
+  private renewalGapMs = 0;
   private closed = false;
 
   private constructor(
     private readonly dir: string,
-    private readonly writer: Writer,
+    private readonly writer: Writes,
     private readonly ttlSeconds: number,
+    private readonly launcher: readonly string[],
   ) {}
 
   /** Returns when every lease has been renewed once. The watch covers the writes from then on. */
   static async start(
     cluster: TestCluster,
-    writer: Writer,
+    writer: Writes,
     options: StreamOptions = {},
   ): Promise<StreamClient> {
     const running = () => cluster.nodes.filter((node) => node.etcdPid() !== undefined);
-    const {
-      leases = 3,
-      ttlSeconds = 10,
-      endpoints = () => running().map((each) => each.clientURL),
-    } = options;
-    // The processes name this directory, so they are ended together with the cluster.
-    const client = new StreamClient(mkdtempSync(join(cluster.dir, 'client-')), writer, ttlSeconds);
-    client.useCredentials(options.credentials ?? (await etcdCredentials(cluster)));
+    // The processes name the cluster's directory, so they are ended together with the cluster.
+    return StreamClient.startIn(cluster.dir, writer, {
+      endpoints: () => running().map(({ clientURL }) => clientURL),
+      credentials: options.credentials ?? (await etcdCredentials(cluster)),
+      ...options,
+    });
+  }
+
+  /** For a cluster that is not on loopback. `launcher` is a command prefix, such as `ip netns exec NAME`. */
+  static async startIn(
+    parentDir: string,
+    writer: Writes,
+    options: StreamOptions & Required<Pick<StreamOptions, 'endpoints' | 'credentials'>>,
+    launcher: readonly string[] = [],
+  ): Promise<StreamClient> {
+    const { leases = 3, ttlSeconds = 10, endpoints, credentials } = options;
+    const client = new StreamClient(mkdtempSync(join(parentDir, 'client-')), writer, ttlSeconds, launcher);
+    for (const name of ['ca', 'cert', 'key'] as const)
+      writeFileSync(join(client.dir, name), credentials[name], { mode: 0o600 });
     try {
       client.loops.push(client.followEndpoints(endpoints));
       const { stdout } = await client.request(['get', writer.prefix, '-w', 'json']);
       // The write in flight may be older than the revision.
-      client.firstWrite = writer.count + 1;
+      client.firstWrite = writer.acknowledged.length + 1;
       client.loops.push(client.keepWatching(Number(/"revision":(\d+)/.exec(stdout)![1]) + 1));
       for (let count = 0; count < leases; count++) await client.acquireLease();
+      // A compaction would cancel a watch that has not caught up yet. The writer may be idle.
+      await waitFor('the first event', () => client.events().length > 0, 10_000).catch(() => undefined);
       return client;
     } catch (error) {
       await client.close();
@@ -108,11 +129,14 @@ export class StreamClient {
     }
   }
 
-  /** Reconnects with other credentials, like an application that reloads its files. */
-  useCredentials(credentials: EtcdCredentials): void {
-    for (const name of ['ca', 'cert', 'key'] as const)
-      writeFileSync(join(this.dir, name), credentials[name], { mode: 0o600 });
-    this.reconnect();
+  /** Runs `act` and reports on it. Closes the client in any case. */
+  async during<T>(act: () => Promise<T>): Promise<StreamReport & { readonly result: T }> {
+    try {
+      const result = await act();
+      return { ...(await this.stop()), result };
+    } finally {
+      await this.close();
+    }
   }
 
   /** Reports on the writes acknowledged so far, and closes the client. The cluster must have a quorum. */
@@ -132,7 +156,9 @@ export class StreamClient {
       return {
         expired: expired.length,
         lost: this.leases.filter((lease) => lease.isLost || expired.includes(lease)).length,
+        renewalGapMs: Math.round(this.renewalGapMs),
         missed: missed.length,
+        isCompacted: this.isCompacted,
         problems: [
           expired.length > 0 &&
             `${expired.length} of ${this.leases.length} leases of ${this.ttlSeconds} s expired`,
@@ -191,6 +217,7 @@ export class StreamClient {
       for (let renewals = 0; this.streams.has(stream); ) {
         await sleep(50);
         const count = stream.stdout().split('keepalived').length - 1;
+        if (lease.isRenewed) this.renewalGapMs = Math.max(this.renewalGapMs, performance.now() - renewedAtMs);
         if (count > renewals) {
           [renewals, renewedAtMs] = [count, performance.now()];
           lease.isRenewed = true;
@@ -252,7 +279,8 @@ export class StreamClient {
       ETCDCTL_CERT: join(this.dir, 'cert'),
       ETCDCTL_KEY: join(this.dir, 'key'),
     };
-    return startProgram(etcdBinaries(etcdVersions.at(-1)!).etcdctl, args, { env, timeoutMs });
+    const [program, ...words] = [...this.launcher, etcdBinaries(etcdVersions.at(-1)!).etcdctl, ...args];
+    return startProgram(program!, words, { env, timeoutMs });
   }
 }
 

@@ -67,9 +67,15 @@ export class Operator {
       if (!args.includes('--stolen') || this.stage === undefined) await inspector.settle();
       return result;
     };
-    const result = await clients.whileConnecting(() =>
-      inspector.expectQuorumDuring(runAndSettle, ({ effect }) => effect === 'crash' || effect === 'wipe'),
-    );
+    const checked = () =>
+      clients.whileConnecting(() =>
+        inspector.expectQuorumDuring(runAndSettle, ({ effect }) => effect === 'crash' || effect === 'wipe'),
+      );
+    // The streams use the operator's current credentials, which these options invalidate.
+    const locksOut = args.some((word) => ['--stolen', '--abort', '--operator'].includes(word));
+    const result = await (locksOut || args.includes('--dry-run')
+      ? checked()
+      : inspector.whileStreaming(checked));
     const changes = differences(before, inspector.configuration(), result.wiped?.name);
     if (claimsNoChange(args, result)) expectUnchanged(changes);
     if (changes.length > 0) await clients.expectAccepted();

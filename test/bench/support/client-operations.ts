@@ -1,0 +1,100 @@
+/** The operations of the `clients` benchmark, in the order in which they run. */
+import { connectEtcd } from '@etcd-agent/etcd';
+import { runProgram, sleep, type TestNode, waitFor } from '../../support/index.js';
+import { eventLines } from '../../worlds/loopback/agent-record.js';
+import { askEtcd, etcdCredentials } from '../../worlds/loopback/etcd-access.js';
+import { keyPrefix, type LoadedCluster, operationMsMax } from './loaded-cluster.js';
+
+interface Operation {
+  /** Runs before the clients start. */
+  readonly prepare?: (loaded: LoadedCluster) => Promise<unknown>;
+  readonly run: (loaded: LoadedCluster) => Promise<unknown>;
+}
+
+export const operations: Readonly<Record<string, Operation>> = {
+  idle: { run: () => sleep(5_000) },
+  check: {
+    async run(loaded) {
+      for (const command of ['status', 'health', 'check']) await loaded.cluster.coordinator([command]);
+    },
+  },
+  'move-leader': {
+    run: async (loaded) => loaded.run('member', 'move-leader', (await loaded.roles()).follower.name),
+  },
+  renew: { run: (loaded) => loaded.run('certs', 'renew') },
+  hash: { run: hashAllMembers },
+  snapshot: { run: (loaded) => loaded.run('snapshot', 'save', '--verify') },
+  'auto-snapshot': {
+    async run(loaded) {
+      await loaded.apply({ snapshots: { every: '24h' } });
+      const isDone = (node: TestNode) => eventLines(node).some((line) => line.startsWith('done snapshot'));
+      await until('a scheduled snapshot', () => loaded.cluster.nodes.some(isDone));
+    },
+  },
+  restart: { run: (loaded) => loaded.run('restart', '--yes') },
+  // The agents compare hashes 30 s after a member has started.
+  'auto-hash': {
+    prepare: (loaded) => loaded.run('restart', '--yes'),
+    run: (loaded) => until('a hash on every member', () => haveAllHashed(loaded)),
+  },
+  apply: { run: (loaded) => loaded.apply({ etcd: { snapshotCount: 50_000 } }) },
+  replace: {
+    run: async (loaded) => loaded.run('member', 'replace', (await loaded.roles()).leader.name, '--yes'),
+  },
+  compact: { prepare: overwriteThird, run: compact },
+  defrag: { run: (loaded) => loaded.run('defrag', '--yes') },
+  'auto-defrag': {
+    prepare: (loaded) => overwriteThird(loaded).then(() => compact(loaded)),
+    async run(loaded) {
+      await loaded.apply({ maintenance: { minReclaimableBytes: '1MiB', minReclaimablePercent: 15 } });
+      await until('the defragmentation of every member', () => areAllDefragmented(loaded));
+      await loaded.apply({ maintenance: undefined });
+    },
+  },
+  delete: {
+    async run(loaded) {
+      await loaded.run('data', 'delete', keyPrefix, '--yes', '--confirm', loaded.cluster.name);
+      await compact(loaded);
+    },
+  },
+};
+
+function overwriteThird(loaded: LoadedCluster): Promise<void> {
+  return loaded.write(Math.ceil(loaded.keys / 3));
+}
+
+function compact(loaded: LoadedCluster): Promise<unknown> {
+  return loaded.run('compact', '--yes');
+}
+
+/** What `upgrade` does after each restart, and `alarm disarm CORRUPT` once. */
+async function hashAllMembers({ cluster }: LoadedCluster): Promise<void> {
+  const credentials = await etcdCredentials(cluster);
+  await Promise.all(
+    cluster.nodes.map(async ({ clientURL }) => {
+      const etcd = await connectEtcd({ endpoint: clientURL, ...credentials, deadlineMs: operationMsMax });
+      await etcd.hashKV('0').finally(() => etcd.close());
+    }),
+  );
+}
+
+async function haveAllHashed({ cluster }: LoadedCluster): Promise<boolean> {
+  const { ETCDCTL_CACERT, ETCDCTL_CERT, ETCDCTL_KEY } = await cluster.etcdctlVariables();
+  const tls = ['--cacert', ETCDCTL_CACERT!, '--cert', ETCDCTL_CERT!, '--key', ETCDCTL_KEY!];
+  const urls = cluster.nodes.map(({ clientURL }) => `${clientURL}/metrics`);
+  const { stdout } = await runProgram('curl', ['--silent', '--noproxy', '*', ...tls, ...urls]);
+  return stdout.match(/^etcd_mvcc_hash_rev_duration_seconds_count [1-9]/gm)?.length === urls.length;
+}
+
+async function areAllDefragmented({ cluster }: LoadedCluster): Promise<boolean> {
+  const isDefragmented = (node: TestNode) =>
+    askEtcd(cluster, node, (etcd) => etcd.status()).then(
+      ({ dbSizeBytes, dbSizeInUseBytes = 0 }) => dbSizeInUseBytes > 0.9 * dbSizeBytes,
+      () => false,
+    );
+  return (await Promise.all(cluster.nodes.map(isDefragmented))).every(Boolean);
+}
+
+function until(what: string, isDone: () => boolean | Promise<boolean>): Promise<unknown> {
+  return waitFor(what, isDone, operationMsMax, 2_000);
+}
