@@ -26,6 +26,7 @@ import {
   systemClock,
   systemdServices,
 } from '@etcd-agent/platform';
+import { linuxDatabaseFile } from './defrag/database-file.js';
 import type { AgentHost, Machine } from './host/agent-host.js';
 import { type AgentConfig, pathsOf } from './host/config.js';
 import { HealStore } from './host/memory.js';
@@ -88,6 +89,7 @@ export function linuxSystemPorts(): Pick<
   | 'chance'
   | 'machine'
   | 'peers'
+  | 'database'
   | 'connectEtcd'
   | 'connectMaintenance'
   | 'largestPrefixes'
@@ -97,6 +99,7 @@ export function linuxSystemPorts(): Pick<
     chance: { uuid: () => randomUUID(), fraction: () => Math.random() },
     machine: linuxMachine,
     peers: openPeerLinks(),
+    database: linuxDatabaseFile,
     connectEtcd: async (connection) => connectAdmin(connection, openReconnectingGrpc),
     connectMaintenance,
     largestPrefixes: scanLargestPrefixes,

@@ -7,14 +7,17 @@ import {
   defragMsMax,
   type EtcdConnection,
   EtcdError,
+  isPauseNoticeable,
   type MaintenanceClient,
   type MemberId,
+  onlineDefragRisks,
 } from '@etcd-agent/etcd';
 import { type Evidence, sizeText, timeText } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { observeTimeoutMs } from './etcd-clients.js';
-import { dataBytes } from './plan/maintenance-facts.js';
+import { dataBytes, type MemberSpace } from './plan/maintenance-facts.js';
 import { type MaintenanceScope, maintenanceScope } from './plan/maintenance-scope.js';
+import { quorumObstacle } from './plan/offline-defrag.js';
 import { prefixReport } from './plan/prefix-report.js';
 import type { HealStep } from './plan/step.js';
 import type { HealStepContext } from './step-context.js';
@@ -88,24 +91,19 @@ export async function handOver(act: HealStepContext, to: MemberId): Promise<void
 
 export async function defragment(act: HealStepContext): Promise<void> {
   const { host, maintenance } = act;
-  const { files, paths, clock } = host;
+  const { clock } = host;
   const { own, facts } = scopeOf(act);
-  const connection = ownConnection(act);
-  const forMs = defragMsMax(own);
+  const startedMs = clock.monotonicMs();
+  const offline = await beginOffline(act, own);
   await inBackground(act, 'defragment', async () => {
-    const startedMs = clock.monotonicMs();
     let afterBytes: number | undefined;
     try {
-      await files.writeAtomic(paths.defragmenting, `${forMs}\n`, { mode: 0o644 });
-      afterBytes = await withClient(host, connection, async (client) => {
-        act.stillFresh();
-        await client.defragment(forMs);
-        return (await client.sizes()).fileBytes;
-      });
+      afterBytes = await (offline?.done ?? defragmentOnline(act, own));
+      const method = offline === undefined ? 'online' : 'offline';
       const tookMs = Math.round(clock.monotonicMs() - startedMs);
       return [
-        `${sizeText(own.fileBytes)} to ${sizeText(afterBytes)} in ${timeText(tookMs)}`,
-        { beforeBytes: own.fileBytes, afterBytes, tookMs },
+        `${sizeText(own.fileBytes)} to ${sizeText(afterBytes)} in ${timeText(tookMs)}, ${method}`,
+        { beforeBytes: own.fileBytes, afterBytes, tookMs, method },
       ];
     } finally {
       const isSetback = afterBytes === undefined || afterBytes >= facts.nearBytes;
@@ -117,9 +115,52 @@ export async function defragment(act: HealStepContext): Promise<void> {
         setbacks: isSetback ? (facts.lastDefrag?.setbacks ?? 0) + 1 : 0,
       };
       if (!isSetback) maintenance.prefixes = undefined;
-      await files.remove(paths.defragmenting).catch(() => {});
     }
   });
+}
+
+/** Stops the member for an offline defragmentation. If that is unnecessary or impossible, returns undefined. */
+async function beginOffline(act: HealStepContext, own: MemberSpace) {
+  if (!isPauseNoticeable(own)) return undefined;
+  const { spec, offline, stillFresh } = act;
+  const obstacle = quorumObstacle(act.observed);
+  const readiness = obstacle === undefined ? await offline.readiness(act) : { obstacle };
+  if ('tool' in readiness) {
+    const { fileBytes } = own;
+    return offline.begin({
+      spec,
+      tool: readiness.tool,
+      fileBytes,
+      connection: ownConnection(act),
+      stillFresh,
+    });
+  }
+  const pause = `clients of this member pause during its defragmentation, because it cannot be stopped: ${readiness.obstacle}`;
+  await act.events.record(
+    'waiting',
+    'defragment',
+    [pause, ...onlineDefragRisks(own.version, true)].join('; '),
+  );
+  return undefined;
+}
+
+/** Returns the new file size. */
+async function defragmentOnline(act: HealStepContext, own: MemberSpace): Promise<number> {
+  const { files, paths, database } = act.host;
+  const { dataDir } = act.spec.etcd;
+  const forMs = defragMsMax(own);
+  try {
+    await files.writeAtomic(paths.defragmenting, `${forMs}\n`, { mode: 0o644 });
+    await database.beforeOnline(dataDir);
+    return await withClient(act.host, ownConnection(act), async (client) => {
+      act.stillFresh();
+      await client.defragment(forMs);
+      await database.afterOnline(dataDir);
+      return (await client.sizes()).fileBytes;
+    });
+  } finally {
+    await files.remove(paths.defragmenting).catch(() => {});
+  }
 }
 
 export async function measurePrefixes(act: HealStepContext): Promise<void> {
@@ -177,7 +218,11 @@ function scopeOf({ observed }: HealStepContext): MaintenanceScope {
   return scope;
 }
 
-function ownConnection({ observation, spec, credentials }: HealStepContext): EtcdConnection {
+export function ownConnection({
+  observation,
+  spec,
+  credentials,
+}: Pick<HealStepContext, 'observation' | 'spec' | 'credentials'>): EtcdConnection {
   const endpoint = observation.endpoints.find(({ node }) => node === spec.node)?.admin?.endpoint;
   if (endpoint === undefined || credentials === undefined)
     throw new Error('the agent is not connected to the local member');

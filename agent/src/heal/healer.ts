@@ -17,6 +17,7 @@ import { rememberFileSystems } from '../member/file-systems.js';
 import type { WalTracker } from '../member/wal-tracker.js';
 import type { Assessment } from './assessment.js';
 import { lockFailureReason, membershipLock, underLock } from './cluster-lock.js';
+import type { Credentials } from './etcd-clients.js';
 import { EventThrottle } from './event-throttle.js';
 import { executeHeal, type HealStepContext, healExecutors, lockedSteps } from './execute-heal.js';
 import { backgroundSteps } from './execute-maintenance.js';
@@ -24,6 +25,7 @@ import type { MaintenanceState } from './maintenance-state.js';
 import { votersForLock } from './membership-calls.js';
 import { ObservationHistory } from './observation-history.js';
 import { type ObservationMode, Observer } from './observer.js';
+import { OfflineDefrag } from './offline-defrag.js';
 import { isQueued } from './plan/maintenance-scope.js';
 import type { ObservedState } from './plan/observed-state.js';
 import { type HealPlan, planHeal } from './plan/plan-heal.js';
@@ -83,6 +85,7 @@ export const healParts: HealParts = {
 export class Healer {
   readonly observationHistory: ObservationHistory;
   readonly served: ServedReads;
+  readonly offline: OfflineDefrag;
   private readonly observer: Observer;
   private readonly eventThrottle: EventThrottle;
   private closing = false;
@@ -115,6 +118,12 @@ export class Healer {
     this.observationHistory = observationHistory;
     this.served = served;
     this.observer = new Observer(host, observationHistory, served, followedLog, () => this.wake());
+    this.offline = new OfflineDefrag(host, {
+      mutex,
+      followedLog,
+      maintenance: this.maintenance,
+      onStart: () => this.afterStart(),
+    });
     this.eventThrottle = new EventThrottle(events, () => this.nowMs);
   }
 
@@ -176,6 +185,10 @@ export class Healer {
     return this.observer.maintenance;
   }
 
+  get credentials(): Credentials | undefined {
+    return this.observer.credentials;
+  }
+
   get roundStartedMs(): number {
     return this.roundMs;
   }
@@ -188,7 +201,7 @@ export class Healer {
     this.unsubscribe();
     this.closing = true;
     this.wake();
-    await this.running;
+    await Promise.all([this.running, this.offline.close()]);
     this.observer.close();
   }
 
@@ -201,7 +214,9 @@ export class Healer {
     const identity = this.identity();
     if (spec === undefined || identity === undefined) return undefined;
     const [atMs, version] = [this.nowMs, this.host.heal.version];
-    const { observation, observed } = await this.observer.observe(spec, identity, how);
+    const { observation, observed } = await this.offline.explain(spec, () =>
+      this.observer.observe(spec, identity, how),
+    );
     return { atMs, version, spec, observation, observed, plan: this.parts.plan(observed) };
   }
 
@@ -213,6 +228,7 @@ export class Healer {
     const spec = await this.spec();
     const identity = this.identity();
     if (spec === undefined || identity === undefined) return undefined;
+    if (this.offline.isStopped) return 'its database is being defragmented';
     const version = await this.observer.versionObjection(spec);
     if (version !== undefined) return version;
     if (stoppedPid !== undefined && (await this.followedLog.isIntact(spec.etcd.dataDir, stoppedPid)))
@@ -245,6 +261,11 @@ export class Healer {
   /** Returns the member spec, updated to use the current member ID. */
   spec(): Promise<MemberSpec | undefined> {
     return effectiveSpec(this.host);
+  }
+
+  private afterStart(): void {
+    this.observer.noteStart();
+    this.onStart();
   }
 
   private async loop(): Promise<void> {
@@ -390,13 +411,11 @@ export class Healer {
       observed,
       decision,
       maintenance: this.maintenance,
-      credentials: this.observer.credentials,
+      offline: this.offline,
+      credentials: this.credentials,
       wake: () => this.wake(),
       checkDisk: () => this.observer.checkDisk(spec),
-      onStart: () => {
-        this.observer.noteStart();
-        this.onStart();
-      },
+      onStart: () => this.afterStart(),
       stillFresh: () => {
         const why = this.whyOld(assessment);
         if (why !== undefined) throw new Error(why);

@@ -27,6 +27,8 @@ export class MaintenanceState {
   running: MaintenanceFacts['running'];
   /** True while the agent confirms that it may defragment. Its peers already see `defragmenting`. */
   isClaiming = false;
+  /** True from the stop for an offline defragmentation until the member has caught up. */
+  isOffline = false;
   lastCompaction: Timed<PastCompaction> | undefined;
   lastDefrag: Timed<PastDefrag> | undefined;
   lastDisarmMs: number | undefined;
@@ -104,7 +106,7 @@ export class MaintenanceState {
     );
     const own = members.find(({ node }) => node === spec.node);
     const serves = endpoints.some(({ node, list }) => node === spec.node && list !== undefined);
-    await this.followInherited(serves || pid === undefined);
+    await this.followInherited(spec.etcd.dataDir, serves || pid === undefined);
     if (
       own !== undefined &&
       this.lastCompaction !== undefined &&
@@ -130,7 +132,7 @@ export class MaintenanceState {
   }
 
   /** etcd continues a defragmentation after its agent has died. The marker file tells the next agent process. */
-  private async followInherited(isOver: boolean): Promise<void> {
+  private async followInherited(dataDir: string, isOver: boolean): Promise<void> {
     const { files, paths } = this.host;
     if (this.inheritedUntilMs === undefined) {
       const forMs = Number(await optionalText(files, paths.defragmenting).catch(() => undefined));
@@ -138,6 +140,7 @@ export class MaintenanceState {
     }
     if (this.inheritedUntilMs === 0 || (!isOver && this.nowMs < this.inheritedUntilMs)) return;
     this.inheritedUntilMs = 0;
+    await this.host.database.afterOnline(dataDir).catch(() => {});
     await files.remove(paths.defragmenting).catch(() => {});
   }
 
@@ -155,7 +158,7 @@ export class MaintenanceState {
   }
 
   private get step(): MaintenanceFacts['running'] {
-    return this.nowMs < (this.inheritedUntilMs ?? 0) ? 'defragment' : this.running;
+    return this.isOffline || this.nowMs < (this.inheritedUntilMs ?? 0) ? 'defragment' : this.running;
   }
 
   private get heldBy(): string | undefined {

@@ -6,6 +6,7 @@ import type { HealStore } from '../host/memory.js';
 import type { Credentials } from './etcd-clients.js';
 import type { MaintenanceState } from './maintenance-state.js';
 import type { Observation } from './observe-cluster.js';
+import type { OfflineDefrag } from './offline-defrag.js';
 import type { ObservedState } from './plan/observed-state.js';
 import type { Decision } from './plan/step.js';
 
@@ -19,6 +20,7 @@ export interface HealStepContext {
   readonly observed: ObservedState;
   readonly decision: Decision;
   readonly maintenance: MaintenanceState;
+  readonly offline: OfflineDefrag;
   readonly credentials: Credentials | undefined;
   /** Starts the next iteration of the healing loop. Called when a background step has finished. */
   readonly wake: () => void;

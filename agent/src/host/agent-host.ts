@@ -54,6 +54,31 @@ export interface PeerLinks {
   close(): void;
 }
 
+/** Operations on the database file in a data directory, for defragmentation. */
+export interface DatabaseFile {
+  /** Returns the path of the program for offline defragmentation. Rejects with the reason if it is not possible. */
+  findTool(host: AgentHost, dataDir: string): Promise<string>;
+  /** Durably creates an empty staging directory. */
+  stage(dataDir: string): Promise<void>;
+  isStaged(dataDir: string): Promise<boolean>;
+  /**
+   * Writes a defragmented copy to the staging directory while etcd is stopped. The returned function durably replaces the
+   * database with the copy, and returns its size.
+   */
+  defragment(
+    tool: string,
+    dataDir: string,
+    limits: { readonly timeoutMs: number; readonly signal: AbortSignal },
+  ): Promise<() => Promise<number>>;
+  /** Empties the staging directory. */
+  discardCopy(dataDir: string): Promise<void>;
+  unstage(dataDir: string): Promise<void>;
+  /** Removes a leftover `db.tmp`, which etcd before 3.3.19 and 3.4.4 would merge into the database. */
+  beforeOnline(dataDir: string): Promise<void>;
+  /** Syncs the rename of the new file, which etcd before 3.5.37, 3.6.18 and 3.7.5 does not do. */
+  afterOnline(dataDir: string): Promise<void>;
+}
+
 export interface AgentHost {
   readonly config: AgentConfig;
   readonly paths: AgentPaths;
@@ -69,6 +94,7 @@ export interface AgentHost {
   readonly chance: RandomSource;
   readonly machine: Machine;
   readonly peers: PeerLinks;
+  readonly database: DatabaseFile;
   /**
    * Returns the version of the installed etcd binary (for example, `3.5.30`), or undefined if it is unknown. This is
    * the version that etcd will run the next time it starts.

@@ -1,7 +1,7 @@
 /**
  * RPC handlers for restarts and defragmentation, both of which briefly take a member out of service. A restart must
- * pass the same safety checks as automatic healing. The coordinator announces each defragmentation in advance, so that
- * the agent does not mistake it for a hang.
+ * pass the same safety checks as automatic healing. The coordinator announces an online defragmentation in advance, so
+ * that the agent does not mistake it for a hang.
  */
 import { BoltError } from '@etcd-agent/etcd';
 import { connectionsTo } from '@etcd-agent/platform';
@@ -15,6 +15,7 @@ import { ownEndpoint } from '../member/own-endpoint.js';
 import { plaintextConnections } from '../member/plaintext-connections.js';
 import { readDatabase } from '../member/read-database.js';
 import type { CallContext } from './call-context.js';
+import { guardedDefrag } from './guarded-defrag.js';
 import { guardedRestart, noSpec } from './guarded-restart.js';
 
 type MaintenanceMethods = Pick<
@@ -27,6 +28,7 @@ type MaintenanceMethods = Pick<
   | 'etcd.upgradeFacts'
   | 'etcd.tryOptions'
   | 'defrag.announce'
+  | 'defrag.offline'
   | 'maintenance.hold'
 >;
 
@@ -95,6 +97,15 @@ export const maintenanceHandlers: Handlers<MaintenanceMethods, CallContext> = {
     const spec = await healer.spec();
     if (spec === undefined) throw noSpec();
     healer.explainSilence(forMs === 0 ? undefined : { what: `the defragmentation started by ${by}`, forMs });
-    return { freeBytes: await host.files.freeBytes(spec.etcd.dataDir) };
+    const { dataDir } = spec.etcd;
+    if (forMs === 0) await host.database.afterOnline(dataDir);
+    else {
+      await host.database.beforeOnline(dataDir);
+      const message = `clients of this member pause during the online defragmentation started by ${by}`;
+      await healer.events.record('operator', 'defragment', message);
+    }
+    return { freeBytes: await host.files.freeBytes(dataDir) };
   },
+
+  'defrag.offline': (request, { host, reconciler }) => guardedDefrag(host, reconciler, request),
 };

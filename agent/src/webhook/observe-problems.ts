@@ -38,7 +38,7 @@ export function problemObserver(host: AgentHost, sources: Sources): () => Promis
     return findProblems({
       observed,
       waiting: [...plan.waiting, ...reconciler.waiting()],
-      isChanging: sources.isChanging(),
+      isChanging: sources.isChanging() || reconciler.healer.maintenance.isOffline,
       expiring,
       repairMs: observed.journal && ageOf(observed.journal.startedAt),
       backups: spec.snapshots && {

@@ -95,7 +95,9 @@ export {
   defragDefect,
   defragMsMax,
   fullRatio,
+  isPauseNoticeable,
   lagging,
+  onlineDefragRisks,
 } from './space-rules.js';
 export { readStoredAuth } from './stored-auth.js';
 export type { EtcdUnit, UnitStyle } from './unit-style.js';

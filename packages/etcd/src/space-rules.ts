@@ -1,5 +1,5 @@
 /** Pure rules for reclaiming database space, shared by the operator's commands and automatic maintenance. */
-import { isAtLeast, parseEtcdVersion } from './versions.js';
+import { type EtcdVersion, isAtLeast, parseEtcdVersion } from './versions.js';
 
 /**
  * The fraction of the quota at which a database is considered full, because the remaining space would last only
@@ -20,6 +20,49 @@ export function defragDefect(node: string, version: string): string | undefined 
     : undefined;
 }
 
+type Release = `${number}.${number}.${number}`;
+
+/** Defects of online defragmentation, with the first fixed release of each minor version. An agent avoids most of them. */
+const onlineDefects: readonly { risk: string; fixedIn: readonly Release[]; isAvoided: boolean }[] = [
+  {
+    risk: 'a snapshot received from the leader during defragmentation can corrupt the member',
+    fixedIn: ['3.4.38', '3.5.23', '3.6.5'],
+    isAvoided: false,
+  },
+  {
+    risk: 'a power failure soon after defragmentation can bring back the old database file',
+    fixedIn: ['3.5.37', '3.6.18', '3.7.5'],
+    isAvoided: true,
+  },
+  {
+    risk: 'a leftover member/snap/db.tmp is merged into the database',
+    fixedIn: ['3.3.19', '3.4.4'],
+    isAvoided: true,
+  },
+  {
+    risk: 'the member crashes if its disk fills up during defragmentation',
+    fixedIn: ['3.4.35', '3.5.17'],
+    isAvoided: true,
+  },
+];
+
+/**
+ * Returns a warning for each defect of online defragmentation that `version` has.
+ * @param hasAgent true if the member's agent prepares and completes the defragmentation
+ */
+export function onlineDefragRisks(version: string, hasAgent: boolean): string[] {
+  const parsed = parseEtcdVersion(version);
+  if (parsed === undefined) return [];
+  return onlineDefects
+    .filter(({ fixedIn, isAvoided }) => !(hasAgent && isAvoided) && !hasFix(parsed, fixedIn))
+    .map(({ risk, fixedIn }) => `in etcd ${version}, ${risk} (fixed in ${fixedIn.join(', ')})`);
+}
+
+function hasFix(version: EtcdVersion, fixedIn: readonly Release[]): boolean {
+  const ofMinor = fixedIn.find((release) => release.startsWith(`${version.major}.${version.minor}.`));
+  return isAtLeast(version, ofMinor ?? fixedIn.at(-1)!);
+}
+
 interface Sizes {
   readonly fileBytes?: number | undefined;
   readonly usedBytes?: number | undefined;
@@ -31,6 +74,14 @@ const otherFilesBytes = 64 * 1024 * 1024;
 /** Returns the free disk space needed to copy the in-use part of the database. */
 export function defragBytesNeeded({ fileBytes = 0, usedBytes }: Sizes): number {
   return (usedBytes ?? fileBytes) + otherFilesBytes;
+}
+
+/**
+ * Returns true if an online defragmentation could block the member for a second or more, which endangers short leases.
+ * A slow disk needs that long to copy 16 MiB, or to delete an old file of 128 MiB.
+ */
+export function isPauseNoticeable({ fileBytes = 0, usedBytes = fileBytes }: Sizes): boolean {
+  return usedBytes >= 16 * 1024 ** 2 || fileBytes >= 128 * 1024 ** 2;
 }
 
 const baseMs = 60_000;

@@ -6,6 +6,7 @@ export { appendAt, readChunks, sha256OfFile, switchLink } from './files/large-fi
 export { linuxFiles } from './files/linux-files.js';
 export { modifiedAt } from './files/modified-at.js';
 export { PartialFile } from './files/partial-file.js';
+export { syncDirectory } from './files/sync-directory.js';
 export { createUnnamedFile } from './files/unnamed-file.js';
 export { openGrpc } from './grpc/grpc-calls.js';
 export { type GrpcCall, grpcStream } from './grpc/grpc-stream.js';

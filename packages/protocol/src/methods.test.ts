@@ -80,6 +80,7 @@ describe('the methods of an agent', () => {
       'etcd.storedMembers': 'coordinator',
       'etcd.upgradeFacts': 'coordinator',
       'defrag.announce': 'coordinator',
+      'defrag.offline': 'coordinator',
       'maintenance.hold': 'coordinator',
       'etcd.quarantine': 'coordinator',
       'operation.look': 'coordinator',

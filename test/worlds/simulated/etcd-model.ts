@@ -143,6 +143,11 @@ export class EtcdModel {
     }));
   }
 
+  /** Returns the duration of the next defragmentation. */
+  defragmentMs(): number {
+    return this.#world.defragmentMs();
+  }
+
   /** Whether a process serves as this member: asked of each voter all the time. */
   serves(id: MemberId): boolean {
     return this.#world

@@ -6,7 +6,7 @@
  * - I15: The leader is defragmented last, after it has transferred leadership.
  * - I16: Maintenance runs only if it is configured and not paused, and routine maintenance only inside the window.
  * - I17: Compaction happens only near the quota and keeps the emergency retention. No live key is lost.
- * - I18: A member is never stopped or replaced because it is being defragmented.
+ * - I18: A member is never stopped because it is being defragmented online, or started while that happens offline.
  * - I19: If live data fills the quota, the agents report it and the number of their actions is bounded.
  */
 import { defragMsMax } from '@etcd-agent/etcd';
@@ -37,13 +37,13 @@ export class MaintenanceInvariants {
   /** When each condition was last true. */
   readonly #lastMs = new Map<string, number>();
   readonly #attempted = new Set<string>();
+  /** By node, the agent process that is copying its member's database. */
+  readonly #offline = new Map<string, unknown>();
 
   readonly observer: EtcdObserver = {
     defragments: (node) => {
       this.#lastMs.set(`defragments ${node}`, this.#cluster!.clock.nowMs);
-      const other = this.#running().find((each) => each.defragmenting && each.node !== node);
-      if (other !== undefined)
-        this.invariants.note('I14', `${node} and ${other.node} are both defragmenting`);
+      this.#checkExclusion(node);
     },
     defragmented: (node) => this.#cluster!.log.add(node, 'etcd finishes defragmenting'),
   };
@@ -77,6 +77,8 @@ export class MaintenanceInvariants {
   onAction(node: string, action: AgentAction): void {
     if (this.#cluster === undefined) return;
     if (action.kind === 'stopEtcd') this.#checkStop(node);
+    if (action.kind === 'startEtcd') this.#checkStart(node);
+    if (action.kind === 'copyBegins' || action.kind === 'copyEnds') this.#followCopy(node, action.kind);
     if (action.kind === 'deleteKey') this.#require(false, 'I17', `${node} deletes the key ${action.what}`);
     if (!this.#isMaintenance(node, action)) return;
     this.actions += 1;
@@ -86,14 +88,14 @@ export class MaintenanceInvariants {
     this.#require(this.#was(`unpaused ${node}`, 1_000), 'I16', `${does} during a pause`);
     if (action.kind === 'compact') this.#checkCompaction(node, Number(action.what));
     if (action.kind === 'moveLeader') this.#checkHandOver(node);
-    if (action.kind === 'defragment') this.#checkDefragmentation(node);
+    if (action.kind === 'defragment' || action.kind === 'stage') this.#checkDefragmentation(node);
   }
 
   #isMaintenance(node: string, action: AgentAction): boolean {
     // Repairs also transfer leadership, and they disarm CORRUPT alarms.
     if (action.kind === 'moveLeader') return !this.#hasMemberFault(node);
     if (action.kind === 'disarm') return action.what.startsWith('NOSPACE');
-    return action.kind === 'compact' || action.kind === 'defragment';
+    return action.kind === 'compact' || action.kind === 'defragment' || action.kind === 'stage';
   }
 
   #checkCompaction(node: string, revision: number): void {
@@ -131,6 +133,29 @@ export class MaintenanceInvariants {
       'I15',
       `${node} transfers leadership before ${skipped?.node} is defragmented`,
     );
+  }
+
+  #followCopy(node: string, kind: 'copyBegins' | 'copyEnds'): void {
+    this.#cluster!.log.add(node, `offline defragmentation: ${kind}`);
+    if (kind === 'copyEnds') return void this.#offline.delete(node);
+    this.#offline.set(node, this.#cluster!.host(node).agent);
+    this.#checkExclusion(node);
+  }
+
+  #isOffline(node: string): boolean {
+    return this.#offline.has(node) && this.#offline.get(node) === this.#cluster!.host(node).agent;
+  }
+
+  #checkExclusion(node: string): void {
+    const online = this.#running().flatMap((each) => (each.defragmenting ? [each.node] : []));
+    const other = this.#cluster!.nodes.find(
+      (each) => each !== node && (online.includes(each) || this.#isOffline(each)),
+    );
+    this.#require(other === undefined, 'I14', `${node} and ${other} are both defragmenting`);
+  }
+
+  #checkStart(node: string): void {
+    this.#require(!this.#isOffline(node), 'I18', `${node} starts a member whose database is being copied`);
   }
 
   #checkStop(node: string): void {

@@ -115,6 +115,19 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
       data: { ...observed.data, busy: '' },
     })),
   },
+  startedDuringCopy: {
+    breaks: ['I18'],
+    from: 0,
+    plant: lying((observed) =>
+      observed.service.kind === 'inactive'
+        ? {
+            ...observed,
+            service: { ...observed.service, stoppedCleanly: false },
+            data: { ...observed.data, busy: '' },
+          }
+        : observed,
+    ),
+  },
   attemptsForgotten: {
     breaks: ['I19'],
     from: 90,

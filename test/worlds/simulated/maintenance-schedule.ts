@@ -61,9 +61,12 @@ export function maintenanceScheduleOf(chance: SimChance): MaintenanceSchedule {
 
 function loadOf(chance: SimChance, workload: Workload): Load {
   const writes = { history: chance.int(70, 160), liveData: 80, fragmentation: chance.int(20, 40) }[workload];
-  const keys = workload === 'liveData' ? writes : 3;
   // A slow load lets the agents act before the alarm; a fast one does not.
-  return { keys, writes, valueBytes: mebibyte, everyMs: chance.pick([20, 200, 1_000]) };
+  const load = { writes, valueBytes: mebibyte, everyMs: chance.pick([20, 200, 1_000]) };
+  if (workload === 'liveData') return { ...load, keys: writes };
+  // A member with 17 MiB of live data is defragmented offline.
+  if (chance.stream('size').happens(0.5)) return { ...load, keys: 3 };
+  return { ...load, keys: 17, writes: Math.max(writes, 38) };
 }
 
 /** Runs start on a Monday at 08:00 UTC, which is 17:00 in Tokyo. */

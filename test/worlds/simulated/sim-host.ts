@@ -20,6 +20,7 @@ import type { EtcdSnapshot } from './etcd-disk.js';
 import type { EtcdModel } from './etcd-model.js';
 import { restoredDisk } from './etcd-restore.js';
 import type { SimNetwork } from './network.js';
+import { type OfflineStep, simDatabase } from './sim-database.js';
 import { SimDisk } from './sim-disk.js';
 import { type Fate, type FileChange, simFiles } from './sim-files.js';
 import type { NodeIdentity } from './sim-identities.js';
@@ -31,7 +32,7 @@ import { type ServiceFlavour, SimService } from './sim-services.js';
 
 /** What an agent does, told just before it takes effect. An agent that is killed at that moment has not done it. */
 export type AgentAction =
-  | { readonly kind: 'stopEtcd' | 'startEtcd' }
+  | { readonly kind: 'stopEtcd' | 'startEtcd' | OfflineStep }
   | { readonly kind: 'file'; readonly change: FileChange }
   | {
       readonly kind:
@@ -363,6 +364,13 @@ export class SimHost {
       chance: { uuid: () => chance.uuid(), fraction: () => chance.fraction() },
       machine: simMachine(this.machine, this.disk, process),
       peers: simPeers({ node, process, clock, network, listening }),
+      database: simDatabase({
+        disk: this.disk,
+        process,
+        clock: clock.forProcess(process),
+        defragmentMs: () => etcd.defragmentMs(),
+        onStep: (kind) => onAction(node, { kind }),
+      }),
       cancelDowngrade: async () => false,
       connectMaintenance: connect,
       largestPrefixes: () => process.answer(({ resolve }) => resolve({ prefixes: [], complete: true })),

@@ -19,6 +19,7 @@ import {
   guardsToBegin,
 } from './guards.js';
 import type { ObservedState } from './observed-state.js';
+import { stoppedForDefrag } from './offline-defrag.js';
 import { fence, operation, stopFormer } from './operation-rules.js';
 import {
   adoptMember,
@@ -46,7 +47,8 @@ type Rule = (observed: ObservedState) => HealOutcome;
 /** All rules by name, in evaluation order. */
 export const healRules: Readonly<Record<string, Rule>> = {
   fence,
-  operation,
+  operation: (observed) =>
+    observed.me.underOperation === undefined ? stoppedForDefrag(observed) : operation(observed),
   stopFormer,
   dnsFailure,
   wrongAddress,

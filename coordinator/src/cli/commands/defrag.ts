@@ -6,6 +6,7 @@ import type { View } from '../../base/view.js';
 import type { MemberState } from '../../cluster/core/plan/member-states.js';
 import { memberSizes } from '../../cluster/core/plan/member-states.js';
 import { defragChange } from '../../operations/maintenance/defrag.js';
+import { type DefragMethod, defragWarnings } from '../../operations/maintenance/plan/defrag-rules.js';
 import type { DefragRequest } from '../../operations/maintenance/plan/plan-defrag.js';
 import { leaderLast, withoutNodes } from '../../operations/rolling/plan/next-member.js';
 import { runChange } from '../../operations/runner/run-change.js';
@@ -18,17 +19,19 @@ export async function defrag(
 ): Promise<View> {
   const outcome = await runChange(context, defragChange(context, flags), flags);
   const before = withoutNodes(outcome.observed.state, outcome.plan.skipped);
-  if (outcome.kind === 'planned') return planView(outcome.plan.nodes, before.members, outcome.notes);
+  if (outcome.kind === 'planned')
+    return planView(outcome.plan.nodes, before.members, outcome.observed.methods, outcome.notes);
   const done = outcome.kind === 'done' ? outcome.result : [];
   return {
     document: { kind: 'Defrag', outcome: 'done', members: done },
     table: table(
-      ['NODE', 'BEFORE', 'AFTER', 'TOOK'],
-      done.map(({ node, beforeBytes, afterBytes, ms }) => [
+      ['NODE', 'BEFORE', 'AFTER', 'TOOK', 'METHOD'],
+      done.map(({ node, beforeBytes, afterBytes, ms, method }) => [
         node,
         size(beforeBytes),
         size(afterBytes),
         `${(ms / 1000).toFixed(1)} s`,
+        method,
       ]),
     ),
     notes: before.alarms.some(({ type }) => type === 'NOSPACE')
@@ -37,24 +40,38 @@ export async function defrag(
   };
 }
 
-function planView(nodes: readonly string[], members: readonly MemberState[], notes: readonly string[]): View {
+function planView(
+  nodes: readonly string[],
+  members: readonly MemberState[],
+  methods: ReadonlyMap<string, DefragMethod>,
+  notes: readonly string[],
+): View {
   const order = leaderLast(members, nodes);
+  const warnings = order.flatMap((member) => defragWarnings(member, methods.get(member.node)!));
   return {
     document: {
       kind: 'Defrag',
       outcome: 'planned',
       order: order.map(({ node }) => node),
       members: memberSizes(members),
+      methods: Object.fromEntries(order.map(({ node }) => [node, methods.get(node)!.kind])),
+      warnings,
     },
     table: table(
-      ['NODE', 'DB SIZE', 'IN USE', 'LEADER'],
+      ['NODE', 'DB SIZE', 'IN USE', 'METHOD', 'LEADER'],
       order.map(({ node, fileBytes, usedBytes, isLeader }) => [
         node,
         size(fileBytes),
         size(usedBytes),
+        methods.get(node)!.kind,
         isLeader === true ? 'yes (transfers leadership first)' : '',
       ]),
     ),
-    notes: ['members are defragmented in this order, one at a time', ...notes, `next: ${sameCommand()}`],
+    notes: [
+      'members are defragmented in this order, one at a time',
+      ...warnings.map((warning) => `warning: ${warning}`),
+      ...notes,
+      `next: ${sameCommand()}`,
+    ],
   };
 }

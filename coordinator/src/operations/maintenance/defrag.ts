@@ -1,45 +1,36 @@
 /** Defragments members one at a time, leaving the leader for last. */
-import { defragMsMax, EtcdError } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
-import { sizeText } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
-import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
-import { Failure } from '../../base/failure.js';
-import { etcdFailure } from '../../cluster/core/etcd-failure.js';
-import { withMaintenanceClient } from '../../cluster/core/observe-members.js';
+import { reachAgents } from '../../cluster/core/ask-agents.js';
 import { nodeAddressOf } from '../../cluster/core/open-cluster.js';
 import { type Maintenance, openMaintenance } from '../../cluster/core/open-maintenance.js';
-import type { ClusterState, MemberState } from '../../cluster/core/plan/member-states.js';
+import type { ClusterState } from '../../cluster/core/plan/member-states.js';
 import { memberSizes } from '../../cluster/core/plan/member-states.js';
+import { refuseOlderState } from '../../cluster/core/publish-specs.js';
 import type { Reached } from '../../cluster/link/connect.js';
-import { nodeFailure } from '../../cluster/link/dial-error.js';
-import type { NodeLink } from '../../cluster/link/dial-node.js';
-import { operatorName } from '../../store/audit/operator.js';
 import { oneMemberAtATime } from '../rolling/one-member-at-a-time.js';
 import { withoutNodes } from '../rolling/plan/next-member.js';
 import { connectWith } from '../rolling/transfer-leadership.js';
 import type { Change, Scope } from '../runner/change.js';
-import { freeSpaceBlocker, versionBlockers } from './plan/defrag-rules.js';
+import { type Defragmented, defragMember, predictMethod } from './defrag-member.js';
+import { type DefragMethod, versionBlockers } from './plan/defrag-rules.js';
 import type { DefragPlan, DefragRequest } from './plan/plan-defrag.js';
-import { planDefrag } from './plan/plan-defrag.js';
+import { hasNoSpace, planDefrag } from './plan/plan-defrag.js';
 
 interface Observed extends Maintenance {
   readonly state: ClusterState;
   readonly reached: Reached;
+  /** By node, how its member would be defragmented. Filled only in a dry run. */
+  readonly methods: ReadonlyMap<string, DefragMethod>;
 }
 
-interface Done {
-  readonly node: string;
-  readonly beforeBytes: number;
-  readonly afterBytes: number;
-  readonly ms: number;
-}
+type Request = DefragRequest & { readonly dryRun: boolean };
 
 export function defragChange(
   context: CommandContext,
-  request: DefragRequest,
-): Change<Observed, DefragPlan, Done[]> {
+  request: Request,
+): Change<Observed, DefragPlan, Defragmented[]> {
   const { force, yes } = request;
   const resume = (nodes: readonly string[]) =>
     `${coordinator()} defrag ${nodes.join(' ')}${force ? ' --force' : ''}${yes ? ' --yes' : ''}`;
@@ -48,8 +39,12 @@ export function defragChange(
     observe: (scope) => observeNodes(context, request, scope),
     plan({ state, reached }) {
       const plan = planDefrag(state, request);
-      const silent = reached.failures.find(({ nodeAddress }) => plan.nodes.includes(nodeAddress.name));
-      if (silent !== undefined) throw silent.failure;
+      // A member whose agent does not respond is defragmented through etcd. Other errors suggest the wrong host.
+      const rejected = reached.failures.find(
+        ({ nodeAddress, failure }) =>
+          plan.nodes.includes(nodeAddress.name) && failure.parts.exit !== 'unreachable',
+      );
+      if (rejected !== undefined && !hasNoSpace(state)) throw rejected.failure;
       return plan;
     },
     outline: ({ nodes }, { state }) => ({
@@ -59,12 +54,17 @@ export function defragChange(
       resume: resume(nodes),
     }),
     async execute({ nodes, skipped }, observed, operation) {
-      const done: Done[] = [];
+      const done: Defragmented[] = [];
+      const { links } = observed.reached;
+      let { state } = observed;
       await oneMemberAtATime({
         nodes,
         operation,
         resume,
-        observe: async () => withoutNodes(await observed.observe(), skipped),
+        observe: async () => {
+          state = await observed.observe();
+          return withoutNodes(state, skipped);
+        },
         cancellation: context.cancellation,
         connect: connectWith(observed.credentials),
         clock: systemClock,
@@ -75,8 +75,7 @@ export function defragChange(
             force,
           ),
         changeMember: async (member) => {
-          const link = observed.reached.links.find(({ nodeAddress }) => nodeAddress.name === member.node)!;
-          done.push(await defragOne(context, observed, member, link));
+          done.push(await defragMember(context.progress, observed.credentials, { member, state, links }));
         },
       });
       return done;
@@ -87,73 +86,26 @@ export function defragChange(
 
 async function observeNodes(
   { stateDir }: CommandContext,
-  { nodes }: DefragRequest,
+  { nodes, dryRun }: Request,
   scope: Scope,
 ): Promise<Observed> {
   const maintenance = await openMaintenance(stateDir);
-  const { cluster, nodeAddresses } = maintenance;
-  const named = [...new Set(nodes)].map((node) => nodeAddressOf(cluster, node, 'defrag'));
-  const [state, reached] = await Promise.all([
-    maintenance.observe(),
-    scope.agents(cluster, named.length === 0 ? nodeAddresses : named),
-  ]);
-  return { ...maintenance, state, reached };
-}
-
-/**
- * Defragments one member. etcd is unresponsive during defragmentation, so the member's agent is first told not to
- * restart it.
- */
-async function defragOne(
-  { progress }: CommandContext,
-  { credentials }: Maintenance,
-  member: MemberState,
-  link: NodeLink,
-): Promise<Done> {
-  const forMs = defragMsMax(member);
-  const by = operatorName();
-  const announce = (ms: number) => link.call('defrag.announce', { forMs: ms, by });
-  const { freeBytes } = await announce(forMs).catch((error: unknown) => {
-    throw nodeFailure(link.nodeAddress, error);
+  const { cluster, nodeAddresses, record } = maintenance;
+  for (const node of nodes) nodeAddressOf(cluster, node, 'defrag');
+  const reaching = reachAgents(cluster, nodeAddresses).then((reached) => {
+    for (const link of reached.links) scope.defer(() => link.close());
+    return reached;
   });
-  const trouble = freeSpaceBlocker(member, freeBytes);
-  let over = true;
-  try {
-    if (trouble !== undefined)
-      throw new Failure({
-        exit: 'refused',
-        what: trouble,
-        ...refusals.noSpaceToDefragment({ node: member.node }),
-      });
-    return await progress.phase(`Defragment ${member.node}`, async ({ note }) => {
-      note(
-        `${sizeText(member.fileBytes ?? 0)}; the member will be unresponsive for up to ${forMs / 1_000} s`,
-      );
-      const began = performance.now();
-      const after = await withMaintenanceClient(member.endpoint, credentials, async (maintenance) => {
-        await maintenance.defragment(forMs);
-        return maintenance.sizes();
-      });
-      return {
-        node: member.node,
-        beforeBytes: member.fileBytes ?? 0,
-        afterBytes: after.fileBytes,
-        ms: Math.round(performance.now() - began),
-      };
-    });
-  } catch (error) {
-    if (!(error instanceof EtcdError)) throw error;
-    over = error.kind !== 'deadline';
-    throw etcdFailure(
-      error,
-      `${member.node} did not confirm that defragmentation finished`,
-      over
-        ? refusals.memberUnhealthy({ node: member.node })
-        : refusals.stillDefragmenting({ node: member.node }),
-    );
-  } finally {
-    // Notify the agent that defragmentation has finished. Skip this if the request timed out, because etcd may still be
-    // defragmenting.
-    if (over) await announce(0).catch(() => {});
-  }
+  const [state, reached] = await Promise.all([maintenance.observe(), reaching]);
+  // Defragmentation publishes no configuration, so a stale state directory must not delay the recovery from NOSPACE.
+  if (!hasNoSpace(state)) refuseOlderState(record, reached);
+  const predicted = state.members.filter(
+    ({ node, healthy }) => dryRun && healthy && (nodes.length === 0 || nodes.includes(node)),
+  );
+  const methods = await Promise.all(
+    predicted.map(
+      async (member) => [member.node, await predictMethod({ member, state, links: reached.links })] as const,
+    ),
+  );
+  return { ...maintenance, state, reached, methods: new Map(methods) };
 }

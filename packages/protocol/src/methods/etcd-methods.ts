@@ -126,6 +126,19 @@ export const etcdMethods = defineMethods({
     result: z.strictObject({ freeBytes: z.number().min(0) }),
   },
   /**
+   * Stops etcd, defragments its database, starts it and returns once it has caught up. If the agent declines, nothing has
+   * changed; `isTransient` means that the reason is the state of the cluster. `dryRun` checks only the host.
+   */
+  'defrag.offline': {
+    roles: ['coordinator'],
+    params: z.strictObject({ by: z.string().min(1).max(200), dryRun: z.boolean() }),
+    result: z.discriminatedUnion('kind', [
+      z.strictObject({ kind: z.literal('possible') }),
+      z.strictObject({ kind: z.literal('declined'), why: z.string().max(2_000), isTransient: z.boolean() }),
+      z.strictObject({ kind: z.literal('done'), afterBytes: z.number().min(0) }),
+    ]),
+  },
+  /**
    * Postpones automatic maintenance for `forMs` while an operator's command runs. Calling again with the same `id`
    * renews the hold, or ends it if `forMs` is 0. Reports whether the agent is already defragmenting its member.
    */

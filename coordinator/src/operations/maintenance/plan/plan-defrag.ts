@@ -22,11 +22,16 @@ export interface DefragPlan {
   readonly skipped: readonly string[];
 }
 
+export function hasNoSpace({ alarms }: ClusterState): boolean {
+  return alarms.some(({ type }) => type === 'NOSPACE');
+}
+
 export function planDefrag(state: ClusterState, { nodes: named, force, yes }: DefragRequest): DefragPlan {
   const down = state.members.some(({ healthy }) => healthy)
     ? state.members.filter(({ healthy }) => !healthy).map(({ node }) => node)
     : [];
-  const skipped = yes ? down.filter((node) => !named.includes(node)) : [];
+  // NOSPACE already blocks writes, so refusing would only prolong the outage.
+  const skipped = yes || hasNoSpace(state) ? down.filter((node) => !named.includes(node)) : [];
   const remaining = withoutNodes(state, skipped);
   const members = remaining.members.filter(({ node }) => named.length === 0 || named.includes(node));
   const defects = versionBlockers(members, force);
