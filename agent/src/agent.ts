@@ -24,6 +24,7 @@ import { handlers } from './rpc/handlers.js';
 import { type AgentListener, type Caller, openListener } from './rpc/listener.js';
 import { migrateBinaries } from './selinux/migrate-binaries.js';
 import { SnapshotSchedule } from './snapshots/schedule.js';
+import { SnapshotHistory } from './snapshots/snapshot-history.js';
 import { Snapshots } from './snapshots/snapshots.js';
 import { runJob } from './uploads/run-job.js';
 import { Uploader } from './uploads/uploader.js';
@@ -85,13 +86,15 @@ export async function startAgent(host: AgentHost & { readonly managed: ManagedFi
   void installer.finishInterrupted();
   const snapshots = new Snapshots(host);
   void snapshots.removeInterrupted();
+  const history = new SnapshotHistory(host);
   const uploader = new Uploader(host, {
     events: reconciler.healer.events,
     runJob,
     locate: (sha256) => snapshots.locate(sha256),
+    isDiscarded: (takenAt) => history.isDiscarded(takenAt),
   });
   uploader.start();
-  const schedule = new SnapshotSchedule(host, reconciler.healer, snapshots, uploader);
+  const schedule = new SnapshotSchedule(host, reconciler.healer, snapshots, uploader, history);
   schedule.start();
   const certificates = new CertificateWatch(host, reconciler.healer.events);
   certificates.start();
@@ -154,6 +157,7 @@ export async function startAgent(host: AgentHost & { readonly managed: ManagedFi
       onSpec: (applied) => {
         trustPeersOf(applied);
         reconciler.healer.wake();
+        schedule.onSpec(applied);
         notifier.refresh();
         uploader
           .configure()

@@ -2,6 +2,7 @@
  * Takes snapshots on the schedule in the member spec, without involving the coordinator. Every few seconds, the
  * scheduler calls `planSnapshot` with the latest cluster state. If a snapshot is due, the scheduler acquires a lock in
  * etcd so that no other agent takes one at the same time. It then confirms that the snapshot is still needed.
+ * Snapshots from before a restore, undo or recovery do not count, so a new one follows each of those at once.
  */
 import { EtcdError, ownKeyPrefix } from '@etcd-agent/etcd';
 import type { MemberSpec, SnapshotPolicy, SnapshotScheduleView, StoredSnapshot } from '@etcd-agent/protocol';
@@ -19,16 +20,19 @@ import {
   planSnapshot,
   type SnapshotDecision,
 } from './plan/plan-snapshot.js';
+import type { SnapshotHistory } from './snapshot-history.js';
 import type { Snapshots } from './snapshots.js';
 
 const rule = 'snapshot';
 const observeMsMax = 10_000;
 const observeMsMin = 1_000;
 const observationsPerPeriod = 20;
-const snapshotLock: ClusterLock = { key: `${ownKeyPrefix}lock/snapshot`, ttlSeconds: 60 };
+/** For this long after a restore begins, the scheduler polls at the shortest interval. */
+const urgentMs = 5 * 60_000;
 
 export class SnapshotSchedule {
-  private closing = new AbortController();
+  private isClosed = false;
+  private wake = new AbortController();
   private running: Promise<void> = Promise.resolve();
   private readonly rounds = new Mutex();
   private readonly startedMs: number;
@@ -43,7 +47,8 @@ export class SnapshotSchedule {
     private readonly host: AgentHost,
     private readonly healer: Healer,
     private readonly snapshots: Snapshots,
-    private readonly uploader: Pick<Uploader, 'enqueue'>,
+    private readonly uploader: Pick<Uploader, 'enqueue' | 'progress'>,
+    private readonly history: SnapshotHistory,
   ) {
     this.startedMs = host.clock.monotonicMs();
   }
@@ -53,13 +58,18 @@ export class SnapshotSchedule {
   }
 
   async close(): Promise<void> {
-    this.closing.abort();
+    this.isClosed = true;
+    this.wake.abort();
     await this.running;
   }
 
-  /** Returns the age of this agent's newest verified snapshot, or null if it has none. */
+  onSpec(spec: MemberSpec): void {
+    if (this.history.observe(spec)) this.wake.abort();
+  }
+
+  /** Returns the age of this agent's newest verified snapshot since the last restore, or null if it has none. */
   ageMs(): number | null {
-    if (this.newestVerified === undefined) return null;
+    if (this.newestVerified === undefined || this.history.isDiscarded(this.newestVerified.at)) return null;
     return Math.max(0, this.host.clock.now().getTime() - Date.parse(this.newestVerified.at));
   }
 
@@ -86,29 +96,33 @@ export class SnapshotSchedule {
 
   private async loop(): Promise<void> {
     const { clock, log } = this.host;
-    while (!this.closing.signal.aborted) {
+    while (!this.isClosed) {
+      this.wake = new AbortController();
       let waitMs = observeMsMax;
       try {
-        const spec = await this.healer.spec();
-        await this.refreshNewest();
+        const spec = await this.rounds.run(async () => {
+          const current = await this.healer.spec();
+          if (current !== undefined) await this.syncHistory(current);
+          await this.refreshNewest();
+          return current;
+        });
         if (spec?.snapshots !== undefined) {
-          waitMs = Math.min(
-            Math.max(spec.snapshots.everyMs / observationsPerPeriod, observeMsMin),
-            observeMsMax,
-          );
+          const isUrgent = spec.hold !== undefined || this.history.ageMs() < urgentMs;
+          const pollMs = isUrgent ? 0 : spec.snapshots.everyMs / observationsPerPeriod;
+          waitMs = Math.min(Math.max(pollMs, observeMsMin), observeMsMax);
           const policy = spec.snapshots;
           await this.rounds.run(() => this.round(spec, policy));
         }
       } catch (error) {
         log.error({ err: error }, 'snapshot scheduler iteration failed');
       }
-      await clock.sleep(waitMs, this.closing.signal).catch(() => {});
+      await clock.sleep(waitMs, this.wake.signal).catch(() => {});
     }
   }
 
   private async round(spec: MemberSpec, policy: SnapshotPolicy): Promise<void> {
     const seen = this.healer.lastAssessment();
-    if (seen === undefined) return;
+    if (seen === undefined || seen.spec.generation < spec.generation) return;
     const decision = await this.decide(policy, seen);
     await this.reportDecision(decision);
     if (decision.kind === 'wait') return;
@@ -120,12 +134,13 @@ export class SnapshotSchedule {
     try {
       // If etcd is rejecting writes, the lock cannot be acquired and the snapshot proceeds without it. In that case,
       // the agents rely on their staggered start times to avoid concurrent snapshots.
-      const locked = await underLock(snapshotLock, this.host.clock, [own], spec.node, () =>
+      const locked = await underLock(snapshotLock(spec), this.host.clock, [own], spec.node, () =>
         this.healer.maintenance.duringSnapshot(async () => {
           // Now that the lock is held, check that a snapshot is still due. Another agent may have just taken one.
           const again = await this.healer.assess();
-          const decided = again === undefined ? undefined : await this.decide(policy, again);
-          if (decided?.kind === 'take') await this.take(spec, policy, decided.why);
+          if (again === undefined) return;
+          const decided = await this.decide(policy, again);
+          if (decided.kind === 'take') await this.take(again.spec, policy, decided.why);
         }),
       );
       if (locked.kind === 'busy') this.activity = `${locked.owner} is taking a snapshot`;
@@ -152,7 +167,8 @@ export class SnapshotSchedule {
         : [
             {
               node: peer.node,
-              ageMs: peer.view.snapshotAgeMs ?? null,
+              ageMs:
+                peer.view.bootstrapId === spec.cluster.bootstrapId ? (peer.view.snapshotAgeMs ?? null) : null,
               leads: memberOf(peer.node) === leader,
               eligible: peer.view.etcd === 'healthy' && peer.view.intent === 'none' && !peer.view.paused,
             },
@@ -175,6 +191,8 @@ export class SnapshotSchedule {
       freeBytes: await this.snapshots.freeBytes(),
       dbSizeBytes: own.kind === 'answers' ? own.dbSizeBytes : 0,
       watchedMs: this.host.clock.monotonicMs() - this.startedMs,
+      historyAgeMs: this.history.ageMs(),
+      isRestored: spec.cluster.previous !== undefined,
       failures: this.failures,
       failedAgoMs: this.host.clock.monotonicMs() - this.failedMs,
     });
@@ -186,14 +204,18 @@ export class SnapshotSchedule {
     this.activity = `taking a snapshot: ${why}`;
     await this.healer.events.record('decided', rule, `take a snapshot: ${why}`);
     try {
+      await this.syncHistory(spec);
       const taken = await this.snapshots.takeScheduled(spec);
+      // The operator may still need the earlier snapshots, for example after restoring the wrong one.
+      const mayPrune = this.ageMs() !== null || this.history.ageMs() > policy.everyMs;
+      this.newestVerified = taken;
       await this.uploader.enqueue(taken, spec);
       const { revision, keys, tookMs } = taken.verified!.content;
       const text = `${taken.name}: revision ${revision}, ${keys} keys, ${taken.bytes} bytes; a test restore took ${tookMs} ms`;
       await this.healer.events.record('done', rule, text, { sha256: taken.sha256, revision });
       this.failures = 0;
       this.last = { at: at(), ok: true, text };
-      await this.prune(policy);
+      if (mayPrune) await this.prune(policy);
     } catch (error) {
       this.failures += 1;
       this.failedMs = clock.monotonicMs();
@@ -212,8 +234,20 @@ export class SnapshotSchedule {
     await this.healer.events.record('done', rule, `pruned old snapshots: ${names}`.slice(0, 1_000));
   }
 
+  private syncHistory(spec: MemberSpec): Promise<void> {
+    return this.history.sync(spec, async () => {
+      // A restore stops etcd, which makes a running snapshot fail. That failure must not delay the next one.
+      this.failures = 0;
+      const [stored, { latest, newest }] = await Promise.all([this.ownSnapshots(), this.uploader.progress()]);
+      const takenAt = [...stored.map(({ at }) => at), ...(newest === null ? [] : [newest.takenAt])];
+      return { takenAt, incarnationId: latest?.incarnationId };
+    });
+  }
+
   private async refreshNewest(): Promise<void> {
-    this.newestVerified = (await this.ownSnapshots()).filter(({ verified }) => verified !== null).at(-1);
+    this.newestVerified = (await this.ownSnapshots()).findLast(
+      ({ verified, at }) => verified !== null && !this.history.isDiscarded(at),
+    );
   }
 
   private async ownSnapshots(): Promise<StoredSnapshot[]> {
@@ -232,4 +266,10 @@ export class SnapshotSchedule {
       await this.healer.events.record('waiting', rule, decision.why);
     this.reportedWait = told;
   }
+}
+
+/** A scheduled snapshot contains the lock under which it was taken, so a restored cluster uses another key. */
+function snapshotLock({ cluster: { bootstrapId, previous } }: MemberSpec): ClusterLock {
+  const suffix = previous === undefined ? '' : `-${bootstrapId}`;
+  return { key: `${ownKeyPrefix}lock/snapshot${suffix}`, ttlSeconds: 60 };
 }

@@ -45,6 +45,7 @@ async function setUp() {
       s3: config.settings,
     } as MemberSpec,
     fails: true,
+    isDiscarded: false,
     file: '/snapshot' as string | undefined,
     jobs: [] as Job[],
     events: [] as string[],
@@ -74,7 +75,12 @@ async function setUp() {
     };
   };
   const events = { record: async (kind: string) => void world.events.push(kind) };
-  const uploader = new Uploader(host, { events, runJob: runJob as RunJob, locate: async () => world.file });
+  const uploader = new Uploader(host, {
+    events,
+    runJob: runJob as RunJob,
+    locate: async () => world.file,
+    isDiscarded: () => world.isDiscarded,
+  });
   onTestFinished(async () => {
     await uploader.close();
     rmSync(stateDir, { recursive: true });
@@ -107,6 +113,14 @@ test('a snapshot from before a restore is uploaded with the IDs of the cluster t
   world.spec = { ...world.spec, cluster: { ...world.spec.cluster, bootstrapId: 'second', clusterId: 'c2' } };
   await uploader.uploadNow();
   expect(world.jobs).toMatchObject([{ snapshot: { incarnationId: 'first', clusterId: 'c1' } }]);
+});
+
+test('an upload from before a restore is not reported as the newest', async () => {
+  const { world, uploader } = await setUp();
+  world.fails = false;
+  await uploader.uploadNow();
+  world.isDiscarded = true;
+  expect((await uploader.status()).newest).toBeNull();
 });
 
 test('a queued snapshot that was deleted is reported once and leaves no lasting failure', async () => {

@@ -28,6 +28,8 @@ interface Parts {
   readonly runJob: RunJob;
   /** Returns the path of a stored snapshot, or undefined if it has been deleted. */
   locate(sha256: string): Promise<string | undefined>;
+  /** Whether the snapshot predates the last replacement of the cluster's data. */
+  isDiscarded(takenAt: string): boolean;
 }
 
 export class Uploader {
@@ -93,7 +95,15 @@ export class Uploader {
     const config = await this.store.config();
     if (config === undefined) return { config: null, newest: null, failure: null };
     const { newest, failure } = progressAt(config, await this.store.progress());
-    return { config: { sha256: digestOf(config), settings: config.settings }, newest, failure };
+    return {
+      config: { sha256: digestOf(config), settings: config.settings },
+      newest: newest === null || this.parts.isDiscarded(newest.takenAt) ? null : newest,
+      failure,
+    };
+  }
+
+  progress(): Promise<Progress> {
+    return this.store.progress();
   }
 
   /** Uploads the queued snapshot without waiting for a retry, or returns the result of its earlier upload. */

@@ -18,6 +18,8 @@ const situation = (me: Candidate, peers: Candidate[], more: Partial<SnapshotSitu
   freeBytes: 100 * 1024 ** 3,
   dbSizeBytes: 1024 ** 3,
   watchedMs: hourMs,
+  historyAgeMs: Number.POSITIVE_INFINITY,
+  isRestored: false,
   failures: 0,
   failedAgoMs: 0,
   ...more,
@@ -45,6 +47,21 @@ it.each<[string, SnapshotSituation, RegExp]>([
   [
     'a follower that cannot',
     situation(node('a', 12, { leads: true }), [node('b', 6.01, { eligible: false })]),
+    /^take/,
+  ],
+  [
+    "an older agent's snapshot from before a restore",
+    situation(node('b', null), [node('a', 2)], { isRestored: true, historyAgeMs: 5_000 }),
+    /^take: no snapshot exists since the last restore/,
+  ],
+  [
+    "a peer's snapshot from after a restore",
+    situation(node('b', null), [node('a', 2)], { isRestored: true, historyAgeMs: 3 * hourMs }),
+    /the next is due in 4 h/,
+  ],
+  [
+    'a restore on new hosts, and a first-ranked agent that does nothing',
+    situation(node('b', null), [node('a', null)], { isRestored: true, watchedMs: 13_000 }),
     /^take/,
   ],
   ['no peer that answers', situation(node('b', 6.01), []), /^take/],

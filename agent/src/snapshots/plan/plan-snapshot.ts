@@ -7,7 +7,10 @@
  */
 import { type SnapshotPolicy, sizeText, timeText } from '@etcd-agent/protocol';
 
-/** An agent that could take a snapshot. `ageMs` is the age of its newest verified snapshot, or null if it has none. */
+/**
+ * An agent that could take a snapshot. `ageMs` is the age of its newest verified snapshot since the last restore, or
+ * null if it has none.
+ */
 export interface Candidate {
   readonly node: string;
   readonly ageMs: number | null;
@@ -33,6 +36,10 @@ export interface SnapshotSituation {
    * to contact its peers.
    */
   readonly watchedMs: number;
+  /** The time since this agent learned of a restore, or infinity. Older agents report snapshots from before it. */
+  readonly historyAgeMs: number;
+  /** Whether the cluster's data has ever been replaced by a restore, an undo or a recovery. */
+  readonly isRestored: boolean;
   /** Number of consecutive failed attempts on this node. */
   readonly failures: number;
   readonly failedAgoMs: number;
@@ -58,8 +65,8 @@ const retryMsMax = 60 * 60_000;
 const notEligible = 'this node cannot serve linearizable reads, or a repair or operation is in progress';
 
 export function planSnapshot(situation: SnapshotSituation): SnapshotDecision {
-  const { policy, me, peers } = situation;
-  const newest = [me, ...peers]
+  const { policy, me, peers, historyAgeMs, isRestored } = situation;
+  const newest = [me, ...peers.filter(({ ageMs }) => ageMs !== null && ageMs <= historyAgeMs)]
     .filter(({ ageMs }) => ageMs !== null)
     .reduce<Candidate | undefined>((a, b) => (a === undefined || b.ageMs! < a.ageMs! ? b : a), undefined);
   const dueMs = newest === undefined ? Number.POSITIVE_INFINITY : newest.ageMs! - policy.everyMs;
@@ -80,8 +87,8 @@ export function planSnapshot(situation: SnapshotSituation): SnapshotDecision {
   const shortage = spaceShortage(situation);
   if (shortage !== undefined) return wait(shortage, true);
   const before = peers.filter((peer) => peer.eligible && ranksBefore(peer, me));
-  const turnMs =
-    Math.min(Math.max(policy.everyMs / precedenceShare, precedenceMsMin), precedenceMsMax) * before.length;
+  const slotMs = newest === undefined && isRestored ? 0 : policy.everyMs / precedenceShare;
+  const turnMs = Math.min(Math.max(slotMs, precedenceMsMin), precedenceMsMax) * before.length;
   // If there are no snapshots yet, the first one is due once the agent has monitored the cluster for `watchMsMin`.
   const lateMs = newest === undefined ? situation.watchedMs - watchMsMin : dueMs;
   if (lateMs < turnMs)
@@ -90,7 +97,7 @@ export function planSnapshot(situation: SnapshotSituation): SnapshotDecision {
     );
   const age =
     newest === undefined
-      ? 'no snapshot exists yet'
+      ? `no snapshot exists ${isRestored ? 'since the last restore' : 'yet'}`
       : `the latest snapshot is ${timeText(newest.ageMs!)} old (${newest.node})`;
   return { kind: 'take', why: `${age}; the interval is ${timeText(policy.everyMs)}` };
 }
