@@ -230,7 +230,8 @@ describe('a host', () => {
     undo.push(() => node.resumeAgent());
     const outcome = await cluster.bootstrap();
     expect(outcome.code, describeOutcome(outcome)).toBe(5);
-    expect(outcome.stderr).toMatch(/error: the agent on etcd1 cannot be reached/);
+    expect(outcome.stderr).toMatch(/error: the agent on etcd1 is slow or hung/);
+    expect(outcome.stderr).toContain('cause: the host is up');
     expect(outcome.stderr).toContain('the handshake timed out after 10000 ms');
   });
 

@@ -7,15 +7,28 @@ import { Failure, type FailureParts } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { clockSkewFailureParts } from './clock-skew.js';
 
+/** A call that timed out while the agent kept answering pings. */
+export class SlowCall extends LinkError {}
+
+/** The host is up, but its agent did not respond in time. Advice must not treat the host as lost. */
+export class SlowAgent extends Failure {}
+
 /** Converts an error to a Failure that includes the node's name and address, the likely cause and the next step. */
 export function nodeFailure(nodeAddress: NodeAddress, error: unknown): Failure {
   if (error instanceof Failure) return error;
   const where = [`${nodeAddress.name} (${nodeAddress.address} port ${nodeAddress.agentPort})`];
-  return new Failure({ where, ...partsOf(nodeAddress, error) }, { cause: error });
+  const isSlow = error instanceof SlowCall || (error instanceof DialError && error.stage === 'stalled');
+  return new (isSlow ? SlowAgent : Failure)({ where, ...partsOf(nodeAddress, error) }, { cause: error });
 }
 
 function partsOf(nodeAddress: NodeAddress, error: unknown): FailureParts {
   if (error instanceof DialError) return dialParts(nodeAddress, error);
+  if (error instanceof SlowCall)
+    return {
+      exit: 'unreachable',
+      what: `the agent on ${nodeAddress.name} is running but slow: ${error.message}`,
+      ...refusals.agentSlow({ node: nodeAddress.name }),
+    };
   if (error instanceof LinkError) {
     return {
       exit: 'unreachable',
@@ -54,6 +67,12 @@ function dialParts(nodeAddress: NodeAddress, error: DialError): FailureParts {
         exit: 'unreachable',
         what: `the agent on ${nodeAddress.name} cannot be reached: ${error.message || error.code}`,
         ...refusals[error.code === 'ECONNREFUSED' ? 'agentPortClosed' : 'agentNotReached'](about),
+      };
+    case 'stalled':
+      return {
+        exit: 'unreachable',
+        what: `the agent on ${nodeAddress.name} is slow or hung: its port is open, but ${error.message}`,
+        ...refusals.agentSlow(about),
       };
     case 'tls':
       return tlsParts(nodeAddress, error);

@@ -6,7 +6,6 @@ import { type Certificate, certificatePem, readCertificate } from '@etcd-agent/p
 import { DialError, dialLink } from '@etcd-agent/platform';
 import {
   type AgentMethods,
-  agentMethods,
   closeCodes,
   identityOf,
   limits,
@@ -14,12 +13,12 @@ import {
   type MemberSpec,
   type ResultOf,
   type RpcClient,
-  rpcClient,
   subprotocols,
 } from '@etcd-agent/protocol';
 import type { LinkCredentials } from '../../store/ca/authority.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { version } from '../../version.js';
+import { agentClient } from './agent-client.js';
 import { rewriteAgentCommands } from './agent-message.js';
 
 export interface NodeLink extends RpcClient<AgentMethods> {
@@ -71,7 +70,7 @@ export async function dialNode(
     },
     limits,
   });
-  const caller = rpcClient<AgentMethods>(channel, agentMethods);
+  const caller = agentClient(channel);
   try {
     const { hello, clock } = await greet(caller);
     if (hello.cluster !== cluster || hello.node !== nodeAddress.name) {

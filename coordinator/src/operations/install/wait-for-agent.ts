@@ -38,7 +38,7 @@ async function answerNow(nodeAddress: NodeAddress, options: ReachOptions): Promi
     return { kind: 'answered', version: link.hello.version };
   } catch (error) {
     const failure = nodeFailure(nodeAddress, error);
-    return error instanceof DialError && ['connect', 'timeout'].includes(error.stage)
+    return error instanceof DialError && ['connect', 'timeout', 'stalled'].includes(error.stage)
       ? { kind: 'silent', failure, refused: error.code === 'ECONNREFUSED' }
       : { kind: 'failed', failure };
   }

@@ -19,6 +19,8 @@ export interface LinkChannel {
   /** The peer's leaf certificate in DER format, if it sent one. */
   readonly peerCertificate: Buffer | undefined;
   readonly remoteAddress: string;
+  /** The number of keepalive pings that the peer has answered. */
+  pongs(): number;
   /** Exports keying material bound to this TLS connection (RFC 5705). */
   exportKey(label: string, bytes: number): Buffer;
   send(text: string): void;
@@ -70,7 +72,9 @@ export function createLinkChannel(ws: WebSocket, socket: TLSSocket, limits: Link
   });
 
   let missed = 0;
+  let pongs = 0;
   ws.on('pong', () => {
+    pongs += 1;
     missed = 0;
   });
   const pinger = setInterval(() => {
@@ -87,6 +91,7 @@ export function createLinkChannel(ws: WebSocket, socket: TLSSocket, limits: Link
   return {
     peerCertificate: certificate,
     remoteAddress: withoutIpv4Prefix(socket.remoteAddress ?? ''),
+    pongs: () => pongs,
     exportKey: (label, bytes) => socket.exportKeyingMaterial(bytes, label, Buffer.alloc(0)),
     send(text) {
       if (ws.readyState !== ws.OPEN) return;

@@ -37,8 +37,11 @@ export interface DialOptions {
   readonly limits: LinkLimits;
 }
 
-/** The stage at which a connection attempt failed. `refused` means that the server returned an HTTP error and a reason. */
-export type DialStage = 'resolve' | 'connect' | 'tls' | 'identity' | 'refused' | 'timeout';
+/**
+ * The stage at which a connection attempt failed. `refused` means that the server returned an HTTP error and a reason.
+ * `stalled` means that the host accepted the TCP connection but the handshake timed out; `timeout` that it did not.
+ */
+export type DialStage = 'resolve' | 'connect' | 'tls' | 'identity' | 'refused' | 'timeout' | 'stalled';
 
 export class DialError extends Error {
   override readonly name = 'DialError';
@@ -69,9 +72,18 @@ export function dialLink(options: DialOptions): Promise<DialledChannel> {
   const { limits, trust } = options;
   const host = options.host.includes(':') ? `[${options.host}]` : options.host;
   return new Promise((resolve, reject) => {
+    let isAccepted = false;
     const ws = new WebSocket(`wss://${host}:${options.port}${options.path}`, options.subprotocol, {
       ...receiveLimits(limits),
       followRedirects: false,
+      finishRequest: (request) => {
+        request.once('socket', (tcp) =>
+          tcp.once('connect', () => {
+            isAccepted = true;
+          }),
+        );
+        request.end();
+      },
       // Disable WebSocket masking by using an all-zero mask. This saves 0.2 s of CPU time per MiB (Node 20, --no-opt).
       // Masking exists only to protect proxies from malicious browser scripts, and this TLS connection involves no
       // proxy or browser.
@@ -90,7 +102,12 @@ export function dialLink(options: DialOptions): Promise<DialledChannel> {
     // Use one timer for the whole handshake. The built-in request timeout restarts once the TCP connection is
     // established, so it would take twice as long to give up on a frozen server.
     const timer = setTimeout(() => {
-      fail(new DialError('timeout', `the handshake timed out after ${limits.handshakeMsMax} ms`));
+      fail(
+        new DialError(
+          isAccepted ? 'stalled' : 'timeout',
+          `the handshake timed out after ${limits.handshakeMsMax} ms`,
+        ),
+      );
     }, limits.handshakeMsMax);
     const fail = (error: DialError) => {
       clearTimeout(timer);

@@ -153,7 +153,7 @@ describe('a dial says where it ended', () => {
     expect(error).toMatchObject({ stage: 'refused', status: 401 });
   });
 
-  it('timeout: the port accepts and then says nothing', async () => {
+  it('stalled: the port accepts and then says nothing', async () => {
     const { createServer } = await import('node:net');
     const silent = createServer(() => {}).listen(0, '127.0.0.1');
     await new Promise((resolve) => silent.once('listening', resolve));
@@ -166,7 +166,7 @@ describe('a dial says where it ended', () => {
     await new Promise((resolve) => silent.once('connection', (socket) => socket.once('data', resolve)));
     expect(failed).not.toHaveBeenCalled();
     await vi.advanceTimersByTimeAsync(1);
-    expect(failed).toHaveBeenCalledWith(expect.objectContaining({ stage: 'timeout' }));
+    expect(failed).toHaveBeenCalledWith(expect.objectContaining({ stage: 'stalled' }));
     silent.close();
   });
 });

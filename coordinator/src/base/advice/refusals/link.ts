@@ -17,8 +17,12 @@ const agentOf = ({ node }: AdviceContext) => `on ${node}: systemctl status etcd-
 
 export const linkRefusals = {
   linkBroken: () => ({
-    cause: 'the agent, its host or the network went down',
+    cause: 'the agent, its host or the network went down, or the agent is hung',
     next: runAgainToResume,
+  }),
+  agentSlow: ({ node, leaveOut }: { node: string; leaveOut?: string | undefined }) => ({
+    cause: 'the host is up, but its CPU or disk is overloaded, or etcd-agent is hung',
+    next: `on ${node}: systemctl status etcd-agent; vmstat 1 5; then ${runAgain}${leaveOut === undefined ? '' : `\nif the agent does not recover, continue without it: ${leaveOut} ${node}`}`,
   }),
   agentPortClosed: (about: AdviceContext) => ({
     cause: 'etcd-agent is not running on the host, or is listening on a different port',

@@ -8,7 +8,7 @@ import type { Refusal } from './plan-restore.js';
 
 /** A node's state before a restore is undone. For an unreachable node, the `why` message includes the node name. */
 export type UndoNode = { readonly name: string } & (
-  | { readonly kind: 'silent'; readonly why: string }
+  | { readonly kind: 'silent'; readonly why: string; readonly isSlow?: boolean }
   | {
       readonly kind: 'linked';
       /** The cluster ID of the data that the restore quarantined, or null if no WAL was quarantined. */
@@ -84,7 +84,8 @@ export function planUndo(facts: UndoFacts): UndoPlan {
       return [
         {
           what: node.why,
-          ...advice.nodeSilent({ node: node.name, leaveOut: '--without' }),
+          next: advice[node.isSlow ? 'agentSlow' : 'nodeSilent']({ node: node.name, leaveOut: '--without' })
+            .next,
         },
       ];
     return node.fileSystem === 'other'
