@@ -176,12 +176,27 @@ describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) =
     writeFileSync(truncatedPath, file.subarray(0, -32));
     const before = await contents('/app');
     await restore(2, '/app/', '--yes');
+    for (const selection of [[], [''], ['/app/', '--all']])
+      await restore(2, ...selection, '--from', snapshot, '--yes');
     await restore(2, '/app/', '--from', snapshot, '--revision', revision, '--yes');
     await restore(2, '/app/', '--revision', '9000000000', '--yes');
     await restore(1, '/typo/', '--from', snapshot, '--yes');
     await restore(1, '/app/', '--from', alteredPath, '--yes');
     await restore(1, '/app/', '--from', truncatedPath, '--yes');
     expect(await contents('/app')).toEqual(before);
+  });
+
+  test.each(['--from', '--revision'])('--all with %s restores keys that share no prefix', async (option) => {
+    const scattered = { '!first': 'a', '/other': 'b', zlast: 'c' };
+    await create(scattered);
+    const file = join(cluster.dir, 'all.db');
+    if (option === '--from') await cluster.must(['snapshot', 'save', file]);
+    const source = ['--all', option, option === '--from' ? file : await currentRevision()];
+    for (const key of Object.keys(scattered)) await remove(key);
+    expect((await restore(0, ...source, '--dry-run')).stderr).toContain('data restore --all');
+    expect(await restore(0, ...source, '--yes')).toMatchObject({ created: 3 });
+    for (const [key, value] of Object.entries(scattered))
+      expect(await contents(key)).toEqual({ [key]: value });
   });
 
   thoroughTest('an interrupted restore is completed by a rerun', async () => {

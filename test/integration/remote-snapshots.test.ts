@@ -274,8 +274,9 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
     expect((await running.ended).signal).toBe('SIGKILL');
     expectNoPlaintext();
     await uploadNewer();
-    expectEnd(await cluster.coordinator(restore('s3:latest')), 6, 'restore --resume');
-    await cluster.must(restore(`s3:${good}`));
+    expectEnd(await cluster.coordinator(restore(path('newer.db'))), 6, 'restore --resume');
+    expectEnd(await cluster.coordinator(['restore', 'undo', '--resume']), 6, 'restore --resume');
+    await cluster.must(restore('s3:latest'));
     expect(await storedValue()).toBe('good');
   });
 

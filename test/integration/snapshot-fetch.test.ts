@@ -223,7 +223,7 @@ test.runIf(thorough)('verify accepts the name of a stored snapshot, but prefers 
   expectEnd(await cluster.coordinator(['snapshot', 'verify', 'latest'], { cwd: target }), 1);
 });
 
-test.runIf(thorough)('fetch works while etcd hangs, and restore latest brings the data back', async () => {
+test('fetch works while etcd hangs, and restore latest brings the data back', async () => {
   expectEnd(await cluster.etcdctl(['put', 'key', 'overwritten']), 0);
   await cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'test']);
   const pid = cluster.etcdPids().etcd0!;
@@ -236,6 +236,33 @@ test.runIf(thorough)('fetch works while etcd hangs, and restore latest brings th
   await cluster.must(['restore', 'latest', '--yes', '--confirm', cluster.name], { timeoutMs: 180_000 });
   expect((await cluster.etcdctl(['get', 'key'])).stdout).toContain('in the snapshot');
   expect(readdirSync(cluster.stateDir).filter((name) => name.startsWith('download-'))).toEqual([]);
-  // A restore starts a new grace period.
-  expect(await json(['status'])).toMatchObject({ snapshots: { overdue: false } });
+});
+
+test('until a snapshot follows the restore, status is degraded, latest is refused and fetch warns', async () => {
+  expect(await json(['status'], 3)).toMatchObject({
+    snapshots: { newest: null, overdue: true, noneSinceRestore: true },
+  });
+  expectEnd(await cluster.coordinator(['restore', 'latest', '--dry-run']), 6, `restore etcd0:${stored.name}`);
+  expect(await fetch(3)).toMatchObject({ predatesRestore: true });
+  schedule('1h', '0');
+  await cluster.must(['apply', '-f', cluster.topologyFile]);
+  await waitFor('a healthy status', async () => (await cluster.coordinator(['status'])).code === 0, 120_000);
+  expect(await fetch(0)).toMatchObject({ copied: true, predatesRestore: false });
+});
+
+test('restore undo rejects the options of restore, and --resume starts no undo', async () => {
+  const undo = (...more: string[]) =>
+    cluster.coordinator(['restore', 'undo', ...more, '--yes', '--confirm', cluster.name]);
+  const { bootstrapId } = cluster.record()!;
+  expectEnd(await undo('--bump-revision', '5', '--skip-hash-check'), 2, '--bump-revision, --skip-hash-check');
+  expectEnd(await undo('--resume'), 0);
+  expect(cluster.record()!.bootstrapId).toBe(bootstrapId);
+});
+
+test('restore undo does not advise bringing back a host whose agent is only slow', async () => {
+  cluster.nodes[0]!.pauseAgent();
+  const outcome = await cluster.coordinator(['restore', 'undo', '--dry-run']);
+  cluster.nodes[0]!.resumeAgent();
+  expectEnd(outcome, 6, 'slow or hung', 'on etcd0: systemctl status etcd-agent');
+  expect(outcome.stderr).not.toContain('bring etcd0 back');
 });

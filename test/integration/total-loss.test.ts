@@ -15,6 +15,7 @@ import {
   listSnapshots,
   parseStateKey,
   readDescription,
+  snapshotKeys,
   stateKey,
   statePrefix,
 } from '@etcd-agent/offsite';
@@ -72,6 +73,20 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
         .sort();
     const issue = (cluster: TestCluster, name: string) =>
       cluster.coordinator(['certs', 'client', name, '--out', join(safe, name), ...(auth ? ['--cn'] : [])]);
+
+    /** Hides an incarnation's snapshots during `run`, as if the hosts had been lost before their upload. */
+    async function withoutSnapshotsOf(incarnationId: string, run: () => Promise<void>): Promise<void> {
+      const hidden = new Map<string, Buffer>();
+      for (const { name, complete } of await listSnapshots(bucket, 'test')) {
+        if (!complete || (await readDescription(bucket, 'test', name)).incarnationId !== incarnationId)
+          continue;
+        const { description } = snapshotKeys(bucket.destination, 'test', name);
+        hidden.set(description, await bucket.get(description, 1e6));
+        await bucket.delete(description);
+      }
+      await run();
+      for (const [key, bytes] of hidden) await bucket.put(key, bytes);
+    }
 
     beforeAll(async () => {
       front = await startS3Front(s3.endpoint, { tls: true });
@@ -170,6 +185,41 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       expect(await unconfigured()).toEqual([]);
     });
 
+    test('a snapshot follows a restore and its undo, and until its upload s3:latest is refused', async () => {
+      const good = join(safe, 'good.db');
+      const verifyLatest = () => old.coordinator(['snapshot', 'verify', 's3:latest', ...keys, '-o', 'json']);
+      const healthy = () =>
+        waitFor(
+          'a healthy status',
+          async () => (await old.coordinator(['status'])).code === 0,
+          180_000,
+          2_000,
+        );
+      const latestHas = async (text: string) =>
+        (await old.coordinator(['data', 'restore', text, '--from', 's3:latest', ...keys, '--dry-run']))
+          .code === 0;
+      expectEnd(await old.etcdctl(['put', 'intact', 'value']), 0);
+      await old.must(['snapshot', 'save', good]);
+      expectEnd(await old.etcdctl(['del', 'intact']), 0);
+      expectEnd(await old.etcdctl(['put', 'damaged', 'value']), 0);
+      await old.must(['snapshot', 'upload']);
+
+      front.fault = ({ method, url }) => (method === 'PUT' && url?.includes('/snapshots/') ? 'full' : 'none');
+      await old.must(['restore', good, ...confirmed]);
+      const status = await old.coordinator(['status']);
+      expectEnd(status, 3);
+      expect(status.stdout).toMatch(/^uploads: .*none since the last restore/m);
+      expectEnd(await old.coordinator(['backup', 'verify', ...keys]), 3, 'discarded data', 'snapshot upload');
+      expectEnd(await verifyLatest(), 6, 'discarded data', 'snapshot verify s3:2');
+      front.fault = 'none';
+      await healthy();
+      expect([await latestHas('intact'), await latestHas('damaged')]).toEqual([true, false]);
+
+      await old.must(['restore', 'undo', ...confirmed]);
+      await healthy();
+      expect([await latestHas('intact'), await latestHas('damaged')]).toEqual([false, true]);
+    }, 420_000);
+
     test('the manual brings the cluster back, and the application keeps its certificate', async () => {
       expectEnd(await old.coordinator(['rebuild', ...confirmed]), 6);
       expectEnd(await old.etcdctl(['put', 'key', 'before the loss']), 0);
@@ -183,6 +233,7 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       await old.must(['snapshot', 'upload']);
       await old.must(['backup', 'verify', ...keys]);
       const before = await stateBackups();
+      const lostId = old.record()!.bootstrapId;
       await old.killEverything();
       for (const name of readdirSync(old.dir)) rmSync(join(old.dir, name), { recursive: true });
 
@@ -221,7 +272,7 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
           .replace(/"[^"]*\/(agents|state)\.ini"/g, paths['s3.ini']!)
           .replace(join(old.dir, 's3-ca.pem'), join(safe, 's3-ca.pem')),
       );
-      await next(0);
+      expect((await next(0)).stderr).toMatch(/^next: .* install --package/m);
       expectEnd(await fresh.coordinator(['restore', 's3:latest', ...keys, ...confirmed]), 1, ' bootstrap');
       // These hosts have no ssh, so they get join tokens instead.
       expect(remaining.shift()).toMatch(/^install /);
@@ -230,8 +281,16 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       expectEnd(await next(0, '--yes'), 0, 'restore s3:latest');
       expect(fresh.nodes.flatMap((node) => node.etcdPids())).toEqual([]);
       expect(await stateBackups()).toEqual(before);
+      await withoutSnapshotsOf(lostId, async () =>
+        expectEnd(
+          await fresh.coordinator(['restore', 's3:latest', ...keys, ...confirmed]),
+          6,
+          'discarded data',
+        ),
+      );
       const restored = await next(0, ...confirmed);
-      expect(restored.stderr).not.toContain('previous data is kept');
+      expect(restored.stderr).toContain('restore the snapshot on each node');
+      expect(restored.stderr).not.toMatch(/previous data is kept|restore undo/);
       const { clusterId } = await expectWhole(fresh, restored);
       expect(remaining).toEqual([]);
 

@@ -35,6 +35,7 @@ import { spaceRefusals } from './refusals/space.js';
 import { sshRefusals } from './refusals/ssh.js';
 import { stateRefusals } from './refusals/state.js';
 import { topologyRefusals } from './refusals/topology.js';
+import { undoRefusals } from './refusals/undo.js';
 import { uploadRefusals } from './refusals/uploads.js';
 import { usageRefusals } from './refusals/usage.js';
 import { walDirRefusals } from './refusals/wal-dir.js';
@@ -68,6 +69,7 @@ export const refusals = {
   ...sshRefusals,
   ...stateRefusals,
   ...topologyRefusals,
+  ...undoRefusals,
   ...uploadRefusals,
   ...walDirRefusals,
   ...webhookRefusals,

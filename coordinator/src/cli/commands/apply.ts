@@ -4,13 +4,15 @@ import { coordinator } from '../../base/advice/coordinator.js';
 import { shellWord } from '../../base/advice/shell-word.js';
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
-import { readEditedTopology } from '../../cluster/core/lost-cluster.js';
+import { readEditedTopology, readLostCluster } from '../../cluster/core/lost-cluster.js';
+import { openCluster } from '../../cluster/core/open-cluster.js';
 import { applyChange } from '../../operations/apply/apply-change.js';
 import type { ApplyRequest } from '../../operations/apply/plan/apply-facts.js';
 import { isReaddressingTo, readdressMsMax } from '../../operations/readdress/readdress-change.js';
 import { declined, runChange } from '../../operations/runner/run-change.js';
 import { appliedView, applyPreview, plannedView, storedTopologyView } from '../output/apply.js';
 import { readdress } from './readdress.js';
+import { rebuildSteps } from './rebuild.js';
 import { resumeRestore } from './restore.js';
 
 export interface ApplyFlags
@@ -53,7 +55,12 @@ export async function apply(context: CommandContext, flags: ApplyFlags): Promise
   if (plan.kind === 'readdress') return readdress(context, reading, flags);
   if (outcome.kind !== 'done')
     return plannedView(plan, observed, request, { notes: outcome.notes, exitCode: flags.exitCode });
-  return plan.kind === 'store'
-    ? storedTopologyView(plan, observed)
-    : appliedView(plan, observed, outcome.result!, file);
+  if (plan.kind !== 'store') return appliedView(plan, observed, outcome.result!, file);
+  const needsHosts =
+    observed.record === undefined && (await readLostCluster(observed.cluster.state)) !== undefined;
+  return storedTopologyView(
+    plan,
+    observed,
+    needsHosts ? rebuildSteps(await openCluster(context.stateDir)) : undefined,
+  );
 }

@@ -12,7 +12,9 @@ import { type BackupInitRequest, initBackup } from '../../operations/backup/init
 import { newestSnapshot } from '../../operations/backup/newest-snapshot.js';
 import { readRecoveryFile } from '../../operations/backup/recovery-file.js';
 import { uploadState } from '../../operations/backup/upload-state.js';
+import { predatesRestore, predatesRestoreText } from '../../operations/snapshots/plan/remote-snapshot.js';
 import { readBackupKey } from '../../store/state/backup-key.js';
+import { clusterRecordSchema } from '../../store/state/records.js';
 
 const uploadMsMax = 120_000;
 
@@ -71,6 +73,10 @@ export async function backupVerify(context: CommandContext, flags: RecoveryFlags
   const problems: string[] = [];
   if (snapshot === undefined) problems.push('the bucket has no snapshot');
   else if (!snapshot.matchesKey) problems.push('the newest snapshot is encrypted to another key');
+  // After a total loss, the record in the state backup decides whether s3:latest is accepted.
+  const record = clusterRecordSchema.safeParse(JSON.parse(backup.files['bootstrap.json'] ?? 'null')).data;
+  const isDiscarded = predatesRestore(snapshot?.incarnationId, record);
+  if (isDiscarded) problems.push(`the newest snapshot ${predatesRestoreText}`);
   if (local?.topology.name === recovery.cluster) {
     const status = await stateBackupStatus(local);
     if ((await readBackupKey(local.state))?.recipient !== recovery.recipient)
@@ -92,7 +98,7 @@ export async function backupVerify(context: CommandContext, flags: RecoveryFlags
       ...(snapshot?.matchesKey === false
         ? [`if the agents still have the previous key, first run: ${coordinator()} apply -f cluster.yaml`]
         : []),
-      snapshot?.matchesKey === true
+      snapshot?.matchesKey === true && !isDiscarded
         ? `to test a restore: ${coordinator()} snapshot verify s3:latest --recovery-file ${shellWord(flags.recoveryFile!)}`
         : `to upload a snapshot now: ${coordinator()} snapshot upload`,
     ],

@@ -12,6 +12,7 @@ import { withSnapshotArgument } from '../../operations/snapshots/resolve-snapsho
 import { differenceText, keysRestoredView, unchangedView } from '../output/key-restore.js';
 
 export interface DataRestoreFlags {
+  readonly all?: boolean;
   readonly from?: string;
   readonly recoveryFile?: string;
   readonly credentialsFile?: string;
@@ -24,9 +25,17 @@ export interface DataRestoreFlags {
 
 export async function dataRestore(
   context: CommandContext,
-  prefix: string,
+  argument: string | undefined,
   flags: DataRestoreFlags,
 ): Promise<View> {
+  const prefix = argument ?? '';
+  // An empty or missing prefix is usually an unset shell variable, so it must not select every key.
+  if ((prefix === '') !== (flags.all === true))
+    throw new Failure({
+      exit: 'usage',
+      what: 'specify either a non-empty prefix or --all',
+      ...refusals.restoreUsage(),
+    });
   const { from, revision, recoveryFile, credentialsFile } = flags;
   const overwrite = flags.overwrite === true;
   limitHeapGrowth();

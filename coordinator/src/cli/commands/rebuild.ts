@@ -29,16 +29,17 @@ export async function rebuild(
       ...missing.map(
         ({ key, path }) => `warning: ${path} does not exist on this host; create it, or change ${key}`,
       ),
-      ...nextSteps(cluster),
+      `to change addresses or paths: ${coordinator()} topology > cluster.yaml, edit the file, then ${coordinator()} apply -f cluster.yaml`,
+      ...rebuildSteps(cluster),
     ],
   };
 }
 
-function nextSteps({ state, topology }: Cluster): string[] {
+/** The commands that remain between `rebuild` and the restore. */
+export function rebuildSteps({ state, topology }: Cluster): string[] {
   const { install } = topology.etcd;
   const lacksEtcd = install?.from === 'file' && !existsSync(state.file('etcd', install.sha256));
   return [
-    `to change addresses or paths: ${coordinator()} topology > cluster.yaml, edit the file, then ${coordinator()} apply -f cluster.yaml`,
     `next: ${coordinator()} install --package FILE   # without ssh: ${coordinator()} token NODE`,
     ...(lacksEtcd ? [`then: ${refusals.etcdFileLost().next}`] : []),
     `then: ${coordinator()} bootstrap`,

@@ -8,7 +8,7 @@ import type { View } from '../../base/view.js';
 import { recoverChange } from '../../operations/recover/recover-change.js';
 import { stopWatchersFirst } from '../../operations/restore/plan/revisions.js';
 import { runChange } from '../../operations/runner/run-change.js';
-import { recoveryScreen } from '../output/recovery.js';
+import { recoveryScreen, savedSurvivorNotes } from '../output/recovery.js';
 import { noRecoveryView, recoveryDocument } from '../output/recovery-refusal.js';
 import { restoredView } from '../output/restore.js';
 import { resumeRestore } from './restore.js';
@@ -42,13 +42,9 @@ export async function recover(context: CommandContext, flags: RecoverFlags): Pro
       ],
     };
   const { notes = [], ...view } = restoredView(observed.cluster, outcome.result);
-  const files = outcome.result.saved.map((each) => each.file).join(', ');
   return {
     ...view,
-    notes: [
-      `saved a snapshot of each surviving member for use with ${coordinator()} restore FILE: ${files}`,
-      ...notes,
-    ],
+    notes: [...savedSurvivorNotes(plan, outcome.result.saved), ...notes],
   };
 }
 

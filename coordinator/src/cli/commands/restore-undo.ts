@@ -1,5 +1,8 @@
 /** `coordinator restore undo`: rolls back the latest restore by moving the previous data back into place. */
+import { coordinator } from '../../base/advice/coordinator.js';
+import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
 import type { View } from '../../base/view.js';
 import { bootstrappedRecord } from '../../operations/restore/record.js';
 import { isUndoing } from '../../operations/restore/run-operation.js';
@@ -10,10 +13,31 @@ import { restoredView, undoPlanText } from '../output/restore.js';
 import type { RestoreFlags } from './restore.js';
 import { resumeRestore } from './restore.js';
 
-export type UndoFlags = Pick<RestoreFlags, 'without' | 'dryRun' | 'yes' | 'confirm' | 'timeoutMs'>;
+export interface UndoFlags
+  extends Pick<RestoreFlags, 'without' | 'dryRun' | 'yes' | 'confirm' | 'timeoutMs'> {
+  readonly resume?: boolean;
+  /** The specified options that apply only to `restore`. */
+  readonly unsupported?: readonly string[];
+}
 
 export async function restoreUndo(context: CommandContext, flags: UndoFlags): Promise<View> {
+  const { unsupported = [] } = flags;
+  if (unsupported.length > 0)
+    throw new Failure({
+      exit: 'usage',
+      what: `restore undo does not accept ${unsupported.join(', ')}`,
+      ...refusals.notAnUndoOption(),
+    });
   const record = await bootstrappedRecord(await StateDir.open(context.stateDir));
+  if (flags.resume && !isUndoing(record)) {
+    if (record.underWay === undefined)
+      return resumeRestore(context, flags.timeoutMs, `${coordinator()} restore undo`);
+    throw new Failure({
+      exit: 'refused',
+      what: `there is no undo to resume, but operation ${record.underWay.id} has not finished`,
+      ...refusals.noUndoToResume(record.underWay),
+    });
+  }
   if (isUndoing(record) && flags.without.length === 0 && !flags.dryRun)
     return resumeRestore(context, flags.timeoutMs);
   const outcome = await runChange(context, undoChange(context, flags), { ...flags, preview: undoPlanText });

@@ -1,11 +1,11 @@
 /** `coordinator restore FILE`: replaces the cluster's data with a snapshot. `--resume` continues an interrupted restore. */
+import { existsSync } from 'node:fs';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import type { View } from '../../base/view.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
-import { unfinishedMigration } from '../../operations/migrate/migration-record.js';
 import type { RestorePlan } from '../../operations/restore/plan/plan-restore.js';
 import { bootstrappedRecord, isOnNewHosts } from '../../operations/restore/record.js';
 import { type RestorableFile, readRestorable } from '../../operations/restore/restorable-file.js';
@@ -16,6 +16,8 @@ import { isUndoing, type OperationResult, restoreCommand } from '../../operation
 import { declined, runChange } from '../../operations/runner/run-change.js';
 import type { SnapshotRequest } from '../../operations/snapshots/plan/snapshot-argument.js';
 import { withSnapshotArgument } from '../../operations/snapshots/resolve-snapshot.js';
+import { readAuditLog } from '../../store/audit/audit-log.js';
+import { unfinishedMigration } from '../../store/state/migration-record.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { StateDir } from '../../store/state/state-dir.js';
 import { nothingToResumeView, restoredView, restorePlanText } from '../output/restore.js';
@@ -37,19 +39,36 @@ export async function restore(
 ): Promise<View> {
   const cluster = await openCluster(context.stateDir);
   const record = flags.dryRun ? await restorableRecord(cluster) : await readClusterRecord(cluster.state);
+  const { argument } = request;
+  const alias = /^(s3:)?latest$/.test(argument) && !existsSync(argument) ? argument : undefined;
+  // By now, the alias may refer to another snapshot, or the node that stores the snapshot may be unreachable.
+  if (alias !== undefined && alias === (await interruptedAlias(cluster.state, record))) {
+    context.terminal.show(
+      `resuming the interrupted restore with the snapshot that was ${alias} when it began`,
+    );
+    return resumeRestore(context, flags.timeoutMs);
+  }
+  const canUndo = record === undefined || !(await isOnNewHosts(cluster.state, record.bootstrapId));
   return withSnapshotArgument(context, cluster, request, async ({ name, sha256, withFile }) => {
     // The nodes already have the snapshot of an interrupted restore, so resuming needs no download.
-    if (sha256 !== undefined && isRerun(record, name, sha256)) return resumeRestore(context, flags.timeoutMs);
+    if (sha256 !== undefined && isRerun(record, name, sha256, canUndo))
+      return resumeRestore(context, flags.timeoutMs);
     return withFile(async (path) => {
       const file = await context.progress.phase('Read the snapshot', () => readRestorable(path));
-      if (isRerun(record, name, file.sha256)) return resumeRestore(context, flags.timeoutMs);
-      return restoreFrom(context, cluster, name, file, flags);
+      if (isRerun(record, name, file.sha256, canUndo)) return resumeRestore(context, flags.timeoutMs);
+      return restoreFrom(context, cluster, name, file, { ...flags, alias });
     });
   });
 }
 
+async function interruptedAlias(state: StateDir, record: ClusterRecord | undefined): Promise<unknown> {
+  if (record?.underWay === undefined) return undefined;
+  const { records } = await readAuditLog(state);
+  return records.find(({ id }) => id === record.underWay?.id)?.before?.alias;
+}
+
 /** Whether a restore of this snapshot was interrupted. Throws Failure if the interrupted restore used another one. */
-function isRerun(record: ClusterRecord | undefined, name: string, sha256: string): boolean {
+function isRerun(record: ClusterRecord | undefined, name: string, sha256: string, canUndo: boolean): boolean {
   if (record?.underWay?.kind !== 'restore') return false;
   const started = record.underWay.snapshot.sha256;
   if (started === sha256) return true;
@@ -60,7 +79,7 @@ function isRerun(record: ClusterRecord | undefined, name: string, sha256: string
     exit: 'refused',
     what: `a restore has not finished: operation ${record.underWay.id}`,
     where: [`it uses snapshot ${started.slice(0, 12)}, but ${name} is ${sha256.slice(0, 12)}`],
-    ...refusals.otherSnapshotUnderWay(),
+    ...refusals.otherSnapshotUnderWay({ canTakeBack: canUndo }),
   });
 }
 
@@ -69,7 +88,7 @@ async function restoreFrom(
   cluster: Cluster,
   path: string,
   file: RestorableFile,
-  flags: RestoreFlags,
+  flags: RestoreFlags & { readonly alias: string | undefined },
 ): Promise<View> {
   const { sha256, bytes, seal } = file;
   const preview = (plan: RestorePlan, observed: ObservedRestore) =>

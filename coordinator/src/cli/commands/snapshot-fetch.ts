@@ -5,6 +5,7 @@ import { ageText } from '../../base/durations.js';
 import type { View } from '../../base/view.js';
 import { failedAgentNotes, failedAgentsDocument } from '../../cluster/core/ask-agents.js';
 import { type Fetched, type FetchRequest, fetchNewest } from '../../operations/snapshots/fetch-newest.js';
+import { predatesRestoreText } from '../../operations/snapshots/plan/remote-snapshot.js';
 
 export async function snapshotFetch(context: CommandContext, request: FetchRequest): Promise<View> {
   const fetched = await fetchNewest(context, request);
@@ -28,11 +29,20 @@ export async function snapshotFetch(context: CommandContext, request: FetchReque
   };
 }
 
-function warningsOf({ snapshot, every, overdue, damaged, skipped, silent }: Fetched): string[] {
+function warningsOf({
+  snapshot,
+  every,
+  overdue,
+  predatesRestore,
+  damaged,
+  skipped,
+  silent,
+}: Fetched): string[] {
   return [
     ...damaged.map((path) => `warning: a local copy was damaged and has been moved to ${path}`),
     ...skipped.map(({ node, name, why }) => `warning: skipped ${node}:${name}: ${why}`),
     ...failedAgentNotes(silent, 'may have a newer snapshot'),
+    ...(predatesRestore ? [`warning: this snapshot ${predatesRestoreText}`] : []),
     ...(overdue
       ? [
           `warning: this snapshot is ${ageText(snapshot.ageMs)} old, but the interval is ${every}`,

@@ -100,7 +100,11 @@ export function quorumNotes(
   ];
 }
 
-export function storedTopologyView(plan: ApplyPlan, observed: ApplyObserved): View {
+export function storedTopologyView(
+  plan: ApplyPlan,
+  observed: ApplyObserved,
+  nextSteps?: readonly string[],
+): View {
   const { changes } = plan;
   const { record } = observed;
   const next =
@@ -110,7 +114,7 @@ export function storedTopologyView(plan: ApplyPlan, observed: ApplyObserved): Vi
   return {
     document: { kind: 'Apply', outcome: 'kept', changes },
     table: changes.length === 0 ? 'the topology is unchanged' : changeLines(changes),
-    notes: [...remarksOf(plan, observed), `next: ${next}`],
+    notes: [...remarksOf(plan, observed), ...(nextSteps ?? [`next: ${next}`])],
   };
 }
 

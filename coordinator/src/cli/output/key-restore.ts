@@ -4,7 +4,7 @@ import { refusals } from '../../base/advice/refusals.js';
 import type { View } from '../../base/view.js';
 import { type KeyState, keyStates } from '../../operations/data/plan/restore-plan.js';
 import type { Comparison, KeysRestored } from '../../operations/data/restore-prefix.js';
-import { type KeyRestoreRequest, sourceText } from '../../operations/data/restore-request.js';
+import { type KeyRestoreRequest, sourceText, underText } from '../../operations/data/restore-request.js';
 import { table } from './table.js';
 
 export function differenceText(
@@ -24,7 +24,7 @@ export function differenceText(
     sampleText(samples[state], counts[state], '\n'),
   ]);
   const name = `${sourceText(source)}${'file' in source ? ` (revision ${sourceRevision})` : ''}`;
-  return `Keys under ${prefix} in ${name}, compared with the cluster at revision ${revision}:\n${table(['KEYS', 'STATE', 'ACTION', 'SAMPLE'], rows)}`;
+  return `Keys${underText(prefix)} in ${name}, compared with the cluster at revision ${revision}:\n${table(['KEYS', 'STATE', 'ACTION', 'SAMPLE'], rows)}`;
 }
 
 export function unchangedView(

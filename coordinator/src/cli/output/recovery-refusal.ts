@@ -20,13 +20,13 @@ export function noRecoveryView(cluster: string, plan: Exclude<RecoveryReport, { 
       return {
         document: { ...recoveryDocument(cluster, plan), missing: plan.missing },
         table: [
-          `${plan.missing.join(', ')} cannot be reached, so the data on their disks is unknown.`,
+          `${plan.missing.join(', ')} ${slowNodes(plan).length === 0 ? 'cannot be reached' : 'did not respond'}, so the data on their disks is unknown.`,
           '',
           survivorTable(plan),
         ].join('\n'),
         exit: 'refused',
         notes: [
-          `next: ${refusals.survivorsSilent({ nodes: plan.missing, enough: plan.enough }).next}`,
+          `next: ${refusals.survivorsSilent({ nodes: plan.missing, enough: plan.enough, slow: slowNodes(plan) }).next}`,
           'warning: if the hosts passed to --give-up can still reach each other, they may keep acknowledging writes, which will be lost; make sure that they are powered off',
         ],
       };
@@ -45,6 +45,10 @@ export function noRecoveryView(cluster: string, plan: Exclude<RecoveryReport, { 
         notes: [`next: ${refusals.noSurvivor({ aside: plan.aside[0] }).next}`],
       };
   }
+}
+
+function slowNodes({ silent }: ObservedDisks): string[] {
+  return silent.filter(({ isSlow, givenUp }) => isSlow && !givenUp).map(({ node }) => node);
 }
 
 function startText(cluster: string, { intact, voters }: Extract<RecoverPlan, { kind: 'start' }>): string {

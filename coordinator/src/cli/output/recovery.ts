@@ -1,4 +1,5 @@
 /** Formats a recovery plan: a comparison of the surviving members, the potential data loss and the steps to run. */
+import { coordinator } from '../../base/advice/coordinator.js';
 import { lossSentences } from '../../operations/recover/plan/losses.js';
 import type { ObservedDisks, Recovery } from '../../operations/recover/plan/plan-recover.js';
 import { describeRecoverySteps } from '../../operations/recover/plan/steps.js';
@@ -66,6 +67,22 @@ export function recoveryScreen(cluster: string, plan: Recovery): string {
     ...(givenUp.length === 0 ? [] : [`${givenUp.join(', ')}: will rejoin automatically once back online.`]),
     `Initial members: ${takePart.join(', ')}.`,
   ].join('\n');
+}
+
+/** Lists the snapshots that a recovery saved, and the survivors that have none. */
+export function savedSurvivorNotes(
+  { candidates }: Recovery,
+  saved: readonly { readonly node: string; readonly file: string }[],
+): string[] {
+  const nodes = saved.map(({ node }) => node);
+  const skipped = candidates.map(({ survivor }) => survivor.node).filter((node) => !nodes.includes(node));
+  return [
+    `saved a snapshot of ${skipped.length === 0 ? 'each surviving member' : nodes.join(', ')} for use with ${coordinator()} restore FILE: ${saved.map(({ file }) => file).join(', ')}`,
+    ...skipped.map(
+      (node) =>
+        `warning: no snapshot of ${node} was saved, because its etcd did not start; its only copy is next to its data directory`,
+    ),
+  ];
 }
 
 function warnings({ givenUp, mayGoOn, silent }: Recovery): string[] {

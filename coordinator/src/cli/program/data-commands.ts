@@ -50,7 +50,8 @@ export function dataCommands(): void {
         }),
       ),
     );
-  command(data, 'restore <prefix>', 'restore the keys under a prefix from a snapshot or an earlier revision')
+  command(data, 'restore [prefix]', 'restore the keys under a prefix from a snapshot or an earlier revision')
+    .option('--all', 'restore all keys instead of those under a prefix')
     .option('--from <snapshot>', 'read the keys from this snapshot: a file, [NODE:|s3:]NAME or [s3:]latest')
     .addOption(recoveryFileOption())
     .addOption(credentialsFileOption())
@@ -59,7 +60,7 @@ export function dataCommands(): void {
     .option('--dry-run', 'show the difference without restoring any keys')
     .option('-y, --yes', 'skip the confirmation prompt')
     .option('--confirm <name>', 'cluster name; required with --overwrite --yes')
-    .action((prefix: string, options: DataRestoreFlags) =>
+    .action((prefix: string | undefined, options: DataRestoreFlags) =>
       runCommand(async () =>
         (await import('../commands/data-restore.js')).dataRestore(await context(), prefix, options),
       ),

@@ -8,6 +8,9 @@ const timeoutMsDefault = 5 * 60_000;
 /** The largest value of `--bump-revision` that an agent accepts. */
 const bumpMax = 1_000_000_000_000;
 
+/** The options of `restore` that do not apply to `restore undo`, although Commander accepts them there. */
+const snapshotOptions = ['bump-revision', 'skip-hash-check', 'recovery-file', 'credentials-file'];
+
 interface Common {
   readonly without: string[];
   readonly dryRun?: boolean;
@@ -76,13 +79,19 @@ export function restoreCommands(): void {
       ...restore.configureHelp(),
       visibleOptions: (undo) => [...undoHelpOptions(restore), ...new Help().visibleOptions(undo)],
     })
-    .action((_options: unknown, own: { optsWithGlobals(): Common }) =>
-      runCommand(async () =>
-        (await import('../commands/restore-undo.js')).restoreUndo(
-          await context(),
-          flags(own.optsWithGlobals()),
-        ),
-      ),
+    .action((_options: unknown, own: { optsWithGlobals(): RestoreOptions }) =>
+      runCommand(async () => {
+        const options = own.optsWithGlobals();
+        const unsupported = restore.options
+          .filter((option) => restore.getOptionValueSource(option.attributeName()) === 'cli')
+          .filter((option) => snapshotOptions.includes(option.name()))
+          .map((option) => `--${option.name()}`);
+        return (await import('../commands/restore-undo.js')).restoreUndo(await context(), {
+          ...flags(options),
+          resume: options.resume === true,
+          unsupported,
+        });
+      }),
     );
 }
 
@@ -93,6 +102,7 @@ export function restoreCommands(): void {
 function undoHelpOptions(restore: Command): Option[] {
   return [
     new Option('--dry-run', 'print the plan without changing the cluster'),
+    new Option('--resume', 'resume an interrupted undo; never start one'),
     ...restore.options.filter((option) => ['without', 'yes', 'confirm', 'timeout'].includes(option.name())),
   ];
 }

@@ -1,6 +1,6 @@
 /** Collects the input for `uploadedSnapshots`. */
 import { isDeepStrictEqual } from 'node:util';
-import type { S3Settings } from '@etcd-agent/protocol';
+import type { PeerView, S3Settings } from '@etcd-agent/protocol';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { wantedNodes } from '../core/finished-record.js';
 import type { Cluster } from '../core/open-cluster.js';
@@ -8,6 +8,7 @@ import type { NodeLink } from '../link/dial-node.js';
 import { secretDigest } from '../offsite/agent-secrets.js';
 import { readUploadConfig, uploadSecret } from '../offsite/configure-uploads.js';
 import { unchangedMs } from './schedule-history.js';
+import { isRestored, missedRestore } from './scheduled-snapshots.js';
 import type { AgentUploads, UploadFacts } from './uploaded-snapshots.js';
 
 /** Returns undefined if the agent does not answer. */
@@ -33,6 +34,7 @@ export async function uploadFacts(
   cluster: Cluster,
   record: ClusterRecord | undefined,
   reported: readonly AgentUploads[],
+  views: readonly PeerView[] = [],
 ): Promise<UploadFacts | undefined> {
   const settings = cluster.topology.snapshots?.s3;
   if (settings === undefined) return undefined;
@@ -46,7 +48,17 @@ export async function uploadFacts(
   const agents = wanted
     .flatMap(({ name }) => reported.find(({ node }) => node === name) ?? [])
     .map((agent) =>
+      views.some((view) => view.node === agent.node && missedRestore(view, record))
+        ? { ...agent, newest: null }
+        : agent,
+    )
+    .map((agent) =>
       current === undefined || agent.configSha256 === current ? agent : { ...agent, isConfigured: false },
     );
-  return { agents, isComplete: agents.length === wanted.length, unchangedMs: await unchangedMs(cluster) };
+  return {
+    agents,
+    isRestored: isRestored(record),
+    isComplete: agents.length === wanted.length,
+    unchangedMs: await unchangedMs(cluster),
+  };
 }

@@ -8,6 +8,8 @@ import type { Cluster } from '../core/open-cluster.js';
 import { readNewestEvents } from '../events/read-events.js';
 import type { NodeLink } from '../link/dial-node.js';
 import {
+  isRestored,
+  missedRestore,
   newestSnapshot,
   type ScheduleEvent,
   type ScheduleHistory,
@@ -16,7 +18,7 @@ import {
 
 /**
  * Returns undefined, without contacting any agent, if snapshots cannot be overdue: there is no schedule, a recent
- * snapshot exists, or the cluster was bootstrapped, restored or adopted within the grace period.
+ * snapshot exists, or the cluster was bootstrapped or adopted within the grace period.
  */
 export async function scheduleHistory(
   cluster: Cluster,
@@ -26,8 +28,11 @@ export async function scheduleHistory(
   if (record?.completedAt === undefined || record.underWay !== undefined) return undefined;
   if (record.adoption?.stage === 'taking') return undefined;
   const clusterAgeMs = Date.now() - Math.max(Date.parse(record.completedAt), Date.parse(record.recordedAt));
-  const withoutSnapshotMs = Math.min(clusterAgeMs, newestSnapshot(views)?.ageMs ?? clusterAgeMs);
-  if (withoutSnapshotMs <= snapshotGraceMs(cluster.topology.snapshots)) return undefined;
+  const newest = newestSnapshot(views.filter((view) => !missedRestore(view, record)));
+  const withoutSnapshotMs = Math.min(clusterAgeMs, newest?.ageMs ?? clusterAgeMs);
+  const { snapshots: settings } = cluster.topology;
+  const isAwaited = settings !== undefined && newest === null && isRestored(record);
+  if (!isAwaited && withoutSnapshotMs <= snapshotGraceMs(settings)) return undefined;
 
   const wanted = wantedNodes(cluster.nodeAddresses, record);
   const responding = wanted.filter(({ name }) => views.some(({ node }) => node === name));
@@ -39,6 +44,7 @@ export async function scheduleHistory(
   );
   return {
     unchangedMs: await unchangedMs(cluster),
+    isRestored: isRestored(record),
     isComplete: responding.length === wanted.length,
     agents: answered.map(({ nodeAddress, value }) => ({ node: nodeAddress.name, events: value })),
   };

@@ -1,6 +1,7 @@
 /** Summarizes scheduled snapshots for `status`. This module has no side effects. */
 import { type AgentEvent, isBackupOverdue, type PeerView, snapshotGracePeriods } from '@etcd-agent/protocol';
 import { ageText, parseDuration } from '../../base/durations.js';
+import type { ClusterRecord } from '../../store/state/records.js';
 import type { SnapshotSettings } from '../../store/topology/snapshot-settings.js';
 
 export interface ScheduledSnapshots {
@@ -10,6 +11,8 @@ export interface ScheduledSnapshots {
   readonly newest: { readonly node: string; readonly ageMs: number } | null;
   /** True if no snapshot has succeeded within the grace period. This makes the cluster degraded. */
   readonly overdue: boolean;
+  /** Set if no snapshot has followed the last restore, undo or recovery. There is no grace period in that case. */
+  readonly noneSinceRestore?: true;
   /** Each agent's latest reason for not taking a snapshot. Empty unless snapshots are overdue. */
   readonly failures: readonly { readonly node: string; readonly message: string }[];
 }
@@ -25,6 +28,8 @@ export interface ScheduleHistory {
   readonly unchangedMs: number;
   /** False if an agent did not respond. That agent may have a newer snapshot. */
   readonly isComplete: boolean;
+  /** See `isRestored`. */
+  readonly isRestored?: boolean;
   /** Each agent's events, oldest first. */
   readonly agents: readonly { readonly node: string; readonly events: readonly ScheduleEvent[] }[];
 }
@@ -37,6 +42,21 @@ export function snapshotGraceMs(settings: SnapshotSettings): number {
     ? Number.POSITIVE_INFINITY
     : snapshotGracePeriods * parseDuration(settings.every)!;
 }
+
+/** Whether a restore, an undo or a recovery has ever replaced the cluster's data. */
+export function isRestored(record: ClusterRecord): boolean {
+  return record.previous.length > 0;
+}
+
+/** Whether the agent missed a restore, so that all of its snapshots predate it. */
+export function missedRestore(
+  view: Pick<PeerView, 'bootstrapId'>,
+  record: ClusterRecord | undefined,
+): boolean {
+  return record?.previous.some(({ bootstrapId }) => bootstrapId === view.bootstrapId) === true;
+}
+
+export const noneSinceRestoreText = 'OVERDUE: none since the last restore, undo or recovery';
 
 export function newestSnapshot(views: Views): ScheduledSnapshots['newest'] {
   const ages = views.flatMap(({ node, snapshotAgeMs }) =>
@@ -63,13 +83,14 @@ export function scheduledSnapshots(
       .filter(({ ageMs }) => ageMs < newestMs),
   }));
   const failingMs = Math.max(0, ...attempts.flatMap(({ events }) => events.map(({ ageMs }) => ageMs)));
-  const overdue = isBackupOverdue({ ...history, graceMs, newestMs, failingMs });
+  const noneSinceRestore = newest === null && history.isRestored === true && history.isComplete;
+  const overdue = noneSinceRestore || isBackupOverdue({ ...history, graceMs, newestMs, failingMs });
   if (!overdue) return onTime;
   const failures = attempts.flatMap(({ node, events }) => {
     const last = events.findLast(({ kind }) => kind === 'failed' || kind === 'waiting');
     return last === undefined ? [] : [{ node, message: last.message }];
   });
-  return { ...onTime, overdue, failures };
+  return { ...onTime, overdue, failures, ...(noneSinceRestore ? { noneSinceRestore } : {}) };
 }
 
 /** `isComplete` is false if an agent did not respond. That agent may have a snapshot. */
@@ -78,7 +99,7 @@ export function noneText(isComplete: boolean): string {
 }
 
 export function scheduledLines(
-  { every, newest, overdue, failures }: ScheduledSnapshots,
+  { every, newest, overdue, noneSinceRestore, failures }: ScheduledSnapshots,
   isComplete: boolean,
 ): string[] {
   const age =
@@ -89,7 +110,9 @@ export function scheduledLines(
     ];
   if (!overdue) return [`snapshots: every ${every}; ${age}`];
   return [
-    `snapshots: every ${every}; ${age}; OVERDUE: no snapshot has succeeded for ${snapshotGracePeriods} intervals`,
+    noneSinceRestore
+      ? `snapshots: every ${every}; ${noneSinceRestoreText}; the agents take one as soon as they can`
+      : `snapshots: every ${every}; ${age}; OVERDUE: no snapshot has succeeded for ${snapshotGracePeriods} intervals`,
     ...failures.map(({ node, message }) => `  ${node}: ${message}`),
   ];
 }

@@ -2,7 +2,7 @@
 import { isBackupOverdue, type UploadProblem } from '@etcd-agent/protocol';
 import { ageText } from '../../base/durations.js';
 import type { SnapshotSettings } from '../../store/topology/snapshot-settings.js';
-import { noneText, snapshotGraceMs } from './scheduled-snapshots.js';
+import { noneSinceRestoreText, noneText, snapshotGraceMs } from './scheduled-snapshots.js';
 
 /** One agent's uploads. Ages are measured on that agent's clock, so clock skew does not affect them. */
 export interface AgentUploads {
@@ -19,6 +19,7 @@ export interface UploadFacts {
   readonly unchangedMs: number;
   /** False if an agent did not respond. That agent may have uploaded a newer snapshot. */
   readonly isComplete: boolean;
+  readonly isRestored?: boolean;
   readonly agents: readonly AgentUploads[];
 }
 
@@ -28,6 +29,8 @@ export interface UploadedSnapshots {
   readonly newest: { readonly node: string; readonly name: string; readonly ageMs: number } | null;
   /** True if uploads have not succeeded within the grace period. This makes the cluster degraded. */
   readonly overdue: boolean;
+  /** Set if no upload has followed the last restore, undo or recovery. There is no grace period in that case. */
+  readonly noneSinceRestore?: true;
   /** The agents whose latest attempt failed, even within the grace period. */
   readonly failures: readonly ({ readonly node: string; readonly forMs: number } & UploadProblem)[];
   /** The agents that lack the current credentials or encryption keys. */
@@ -46,15 +49,19 @@ export function uploadedSnapshots(
   const failures = facts.agents.flatMap(({ node, failure }) =>
     failure === null ? [] : [{ node, ...failure }],
   );
+  const noneSinceRestore = newest === null && facts.isRestored === true && facts.isComplete;
   return {
     destination: `s3://${bucket}${prefix === '' ? '' : `/${prefix}`}`,
     newest,
-    overdue: isBackupOverdue({
-      ...facts,
-      graceMs: snapshotGraceMs(settings),
-      newestMs: newest?.ageMs ?? Number.POSITIVE_INFINITY,
-      failingMs: Math.max(0, ...failures.map(({ forMs }) => forMs)),
-    }),
+    ...(noneSinceRestore ? { noneSinceRestore } : {}),
+    overdue:
+      noneSinceRestore ||
+      isBackupOverdue({
+        ...facts,
+        graceMs: snapshotGraceMs(settings),
+        newestMs: newest?.ageMs ?? Number.POSITIVE_INFINITY,
+        failingMs: Math.max(0, ...failures.map(({ forMs }) => forMs)),
+      }),
     failures,
     unconfigured: facts.agents.filter(({ isConfigured }) => !isConfigured).map(({ node }) => node),
   };
@@ -62,11 +69,11 @@ export function uploadedSnapshots(
 
 export function uploadLines(uploads: UploadedSnapshots | null, isComplete: boolean): string[] {
   if (uploads === null) return [];
-  const { destination, newest, overdue, failures, unconfigured } = uploads;
+  const { destination, newest, overdue, noneSinceRestore, failures, unconfigured } = uploads;
   const age =
     newest === null ? noneText(isComplete) : `the newest is ${ageText(newest.ageMs)} old (s3:${newest.name})`;
   return [
-    `uploads: to ${destination}; ${age}${overdue ? '; OVERDUE' : ''}`,
+    `uploads: to ${destination}; ${noneSinceRestore ? noneSinceRestoreText : `${age}${overdue ? '; OVERDUE' : ''}`}`,
     ...failures.map(({ node, forMs, message }) => `  ${node}: failing for ${ageText(forMs)}: ${message}`),
     ...new Set(failures.map(({ likelyCause }) => `  ${likelyCause}`)),
     ...(unconfigured.length === 0

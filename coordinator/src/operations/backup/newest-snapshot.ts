@@ -8,6 +8,7 @@ export interface NewestSnapshot {
   readonly name: string;
   readonly takenAt: string;
   readonly revision: string;
+  readonly incarnationId: string | undefined;
   /** Whether the snapshot is encrypted to the key in the recovery file. */
   readonly matchesKey: boolean;
 }
@@ -21,11 +22,16 @@ export async function newestSnapshot(
   try {
     const newest = (await listSnapshots(bucket, cluster)).find(({ complete }) => complete);
     if (newest === undefined) return undefined;
-    const { takenAt, revision, recipients } = await readDescription(bucket, cluster, newest.name);
+    const { takenAt, revision, incarnationId, recipients } = await readDescription(
+      bucket,
+      cluster,
+      newest.name,
+    );
     return {
       name: `s3:${newest.name}`,
       takenAt,
       revision: String(revision),
+      incarnationId,
       matchesKey: recipients.includes(recipient),
     };
   } catch (error) {

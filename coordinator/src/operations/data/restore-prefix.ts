@@ -19,7 +19,7 @@ import { deletionRanges, invalidPrefixReason } from './plan/deletion-ranges.js';
 import { type KeyPair, overlapsKubernetes, requestLimits } from './plan/restore-plan.js';
 import { noKeysFailure, refuseFutureRevision, restoreFailure } from './restore-failures.js';
 import { KeyWriter, type RestoreTally } from './restore-keys.js';
-import { fullRestoreCommand, type KeyRestoreRequest, sourceText } from './restore-request.js';
+import { fullRestoreCommand, type KeyRestoreRequest, sourceText, underText } from './restore-request.js';
 import { SnapshotSource } from './snapshot-source.js';
 
 export interface Comparison extends Difference {
@@ -40,10 +40,10 @@ interface Observed {
   readonly comparison: Comparison;
 }
 
-/** Returns the key ranges under the prefix. Throws Failure if the prefix is invalid. */
+/** Returns the key ranges under the prefix, or all application keys if it is empty. Throws Failure if the prefix is invalid. */
 export function restoreRanges(prefix: string): readonly KeyRange[] {
   const prefixes = [parseEscapedKey(prefix)];
-  const why = invalidPrefixReason(prefixes);
+  const why = prefix === '' ? undefined : invalidPrefixReason(prefixes);
   if (why !== undefined) throw new Failure({ exit: 'usage', what: why, ...refusals.restoreUsage() });
   return deletionRanges(prefixes);
 }
@@ -94,8 +94,10 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
     const { prefix, source, overwrite } = this.request;
     const { name } = cluster.topology;
     const steps = [
-      ...(counts.missing > 0 ? [`restore the missing keys under ${prefix} (${counts.missing})`] : []),
-      ...(total > counts.missing ? [`overwrite the changed keys under ${prefix} (${counts.changed})`] : []),
+      ...(counts.missing > 0 ? [`restore the missing keys${underText(prefix)} (${counts.missing})`] : []),
+      ...(total > counts.missing
+        ? [`overwrite the changed keys${underText(prefix)} (${counts.changed})`]
+        : []),
     ];
     return {
       steps,

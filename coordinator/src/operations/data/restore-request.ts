@@ -15,7 +15,7 @@ interface FromSnapshot {
 type SourceName = FromSnapshot | { readonly revision: string };
 
 export interface KeyRestoreRequest {
-  /** Escaped as in the output of `data list`. */
+  /** Escaped as in the output of `data list`. Empty for `--all`. */
   readonly prefix: string;
   readonly source: SourceName;
   readonly overwrite: boolean;
@@ -32,6 +32,10 @@ function snapshotOptions({ file, recoveryFile, credentialsFile }: FromSnapshot):
     ...(recoveryFile ? [`--recovery-file ${shellWord(resolve(recoveryFile))}`] : []),
     ...(credentialsFile ? [`--credentials-file ${shellWord(resolve(credentialsFile))}`] : []),
   ].join(' ');
+}
+
+export function underText(prefix: string): string {
+  return prefix === '' ? '' : ` under ${prefix}`;
 }
 
 export function sourceText(source: SourceName): string {

@@ -4,6 +4,7 @@ import { systemClock } from '@etcd-agent/platform';
 import type { CommandContext } from '../../base/context.js';
 import { durationText } from '../../base/durations.js';
 import { openMaintenance } from '../../cluster/core/open-maintenance.js';
+import { saveMigration } from '../../store/state/migration-record.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import type { ForeignConnection } from '../foreign/connection.js';
 import type { RestorePlan } from '../restore/plan/plan-restore.js';
@@ -11,7 +12,6 @@ import { type RestorableFile, readRestorable } from '../restore/restorable-file.
 import { type ObservedRestore, RestoreChange } from '../restore/restore-change.js';
 import type { Change, Outline, Scope, Steps } from '../runner/change.js';
 import { auditMigration, finishMigration, finishSteps, type MigrationResult } from './finish-migration.js';
-import { saveMigration } from './migration-record.js';
 import {
   type CertificateReuse,
   keyCount,

@@ -4,13 +4,13 @@ import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { type Cluster, openCluster } from '../../cluster/core/open-cluster.js';
 import type { Reached } from '../../cluster/link/connect.js';
+import { type Migration, unfinishedMigration } from '../../store/state/migration-record.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { bootstrappedRecord } from '../restore/record.js';
 import { runOperation } from '../restore/run-operation.js';
 import type { Change } from '../runner/change.js';
 import { auditMigration, finishMigration, finishSteps, type MigrationResult } from './finish-migration.js';
 import type { MigrateRequest } from './migrate-change.js';
-import { type Migration, unfinishedMigration } from './migration-record.js';
 import type { SourceFacts } from './plan/plan-migration.js';
 import { observeSource, removeDownloads } from './source.js';
 

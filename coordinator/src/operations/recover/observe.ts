@@ -5,16 +5,12 @@ import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { withPeerErrors } from '../../cluster/core/peer-tls.js';
 import { contactsOf, viewCluster } from '../../cluster/core/probe-members.js';
 import type { Reached } from '../../cluster/link/connect.js';
+import { SlowAgent } from '../../cluster/link/dial-error.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { ObservedNode, RecoveryInputs } from './plan/inputs.js';
 
-/**
- * Timeout for an agent's disk report. The agent has to read two WAL segments and list directories, and its disk may be
- * slow.
- */
-const reportMsMax = 30_000;
 /**
  * Timeout for etcd requests. It can be short because a healthy member responds immediately unless an election is in
  * progress.
@@ -28,7 +24,7 @@ export async function observeForRecovery(
   reached: Reached,
 ): Promise<Omit<RecoveryInputs, 'givenUp' | 'from'>> {
   const [{ answered, silent }, { endpoints }] = await Promise.all([
-    askAgents(reached, (link): Promise<DiskReport> => link.call('disk.report', {}, reportMsMax)),
+    askAgents(reached, (link): Promise<DiskReport> => link.call('disk.report', {})),
     viewCluster(nodeAddresses, await readAdminCredentials(cluster.state), answerMsMax).then((view) =>
       withPeerErrors(view, reached),
     ),
@@ -40,7 +36,13 @@ export async function observeForRecovery(
     const etcdAnswers = endpoints.some(
       (each) => each.name === name && (each.status ?? each.tlsError) !== undefined,
     );
-    return { name, kind: 'silent', why: failure?.parts.what ?? 'the agent was not contacted', etcdAnswers };
+    return {
+      name,
+      kind: 'silent',
+      why: failure?.parts.what ?? 'the agent was not contacted',
+      etcdAnswers,
+      isSlow: failure instanceof SlowAgent,
+    };
   });
   return {
     cluster: { name: cluster.topology.name, clusterId: record.clusterId },

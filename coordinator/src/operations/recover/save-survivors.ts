@@ -63,7 +63,7 @@ async function settlesInTime(link: NodeLink): Promise<boolean> {
   let before = '';
   return observeUntil(
     async () => {
-      const { etcd, data } = await link.call('disk.report', {}, startMsMax);
+      const { etcd, data } = await link.call('disk.report', {});
       const now = data.kind === 'wal' && etcd.kind === 'silent' ? JSON.stringify(data.database) : '';
       same = now !== '' && now === before ? same + 1 : 0;
       before = now;

@@ -9,11 +9,12 @@ import {
   hashAt,
 } from '@etcd-agent/etcd';
 import type { SnapshotContent } from '@etcd-agent/protocol';
+import type { Failure } from '../../base/failure.js';
 import { askAgents } from '../../cluster/core/ask-agents.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { viewCluster } from '../../cluster/core/probe-members.js';
 import type { Reached } from '../../cluster/link/connect.js';
-import { nodeFailure } from '../../cluster/link/dial-error.js';
+import { nodeFailure, SlowAgent } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { ClusterRecord } from '../../store/state/records.js';
@@ -25,11 +26,6 @@ import type { RestorableFile } from './restorable-file.js';
 
 /** Timeout for etcd status requests. It is short so that a hung member does not delay planning. */
 const answerMsMax = 3_000;
-/**
- * Timeout for an agent's disk report. The agent reads two WAL segments and lists directories, which can take a while on
- * a slow disk.
- */
-const reportMsMax = 30_000;
 /** Timeout for a HashKV request, which can be slow because etcd reads every key. */
 const hashMsMax = 60_000;
 
@@ -57,6 +53,7 @@ export async function observeForRestore(
     allowNoChecksum: false,
     bumpRevision: undefined,
     canBump: featuresOf(etcd).bumpRevision,
+    isOnNewHosts: record.completedAt === undefined,
   };
 }
 
@@ -210,9 +207,7 @@ export async function observeRevisions(
 ): Promise<Revisions> {
   const told = await revisionsOf(cluster);
   const links = reached.links.filter(({ nodeAddress }) => !told.has(nodeAddress.name));
-  const { answered } = await askAgents({ links, failures: [] }, (link) =>
-    link.call('disk.report', {}, reportMsMax),
-  );
+  const { answered } = await askAgents({ links, failures: [] }, (link) => link.call('disk.report', {}));
   const onDisk = answered.flatMap(({ value: { data } }) => {
     if (data.kind !== 'wal' || data.database.kind !== 'read') return [];
     const { revision, consistentIndex } = data.database;
@@ -236,19 +231,21 @@ async function ask(
   operation: string,
 ) {
   const link = links.find((each) => each.nodeAddress.name === nodeAddress.name);
-  const silent = (why: string) => ({ kind: 'silent', why }) as const;
+  const silent = (failure: Failure | undefined) =>
+    ({
+      kind: 'silent',
+      why: failure?.parts.what ?? `${nodeAddress.name} was not contacted`,
+      isSlow: failure instanceof SlowAgent,
+    }) as const;
   if (link === undefined)
-    return silent(
-      failures.find((each) => each.nodeAddress.name === nodeAddress.name)?.failure.parts.what ??
-        `${nodeAddress.name} was not contacted`,
-    );
+    return silent(failures.find((each) => each.nodeAddress.name === nodeAddress.name)?.failure);
   const { generation } = link.hello;
   // The agent has never received a member spec, so it has no data directory configured.
   if (generation === 0) return { kind: 'linked', generation, view: unconfigured } as const;
   try {
     return { kind: 'linked', generation, view: await link.call('operation.look', { operation }) } as const;
   } catch (error) {
-    return silent(nodeFailure(nodeAddress, error).parts.what);
+    return silent(nodeFailure(nodeAddress, error));
   }
 }
 

@@ -1,7 +1,5 @@
 /** Takes snapshots of quarantined member data, including any uncommitted entries at the end of the raft log. */
 import { comparePositions } from '@etcd-agent/etcd';
-import { systemClock } from '@etcd-agent/platform';
-import { Fault } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { PhaseReport } from '../../base/progress.js';
@@ -9,6 +7,7 @@ import { runOnAllAgents } from '../../cluster/link/connect.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { fetchSnapshot } from '../../cluster/link/fetch-file.js';
+import { waitingWhileBusy } from '../../cluster/link/wait-while-busy.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import type { RestorableFile } from './restorable-file.js';
@@ -17,7 +16,6 @@ import { sendAndTest } from './send-and-test.js';
 
 /** Timeout for taking the snapshot, long enough to copy 8 GiB on a slow disk and replay the raft log. */
 const snapshotMsMax = 30 * 60_000;
-const busyPollMs = 500;
 
 /** Downloads a snapshot of a node's quarantined data, passes it to `use`, and then deletes the downloaded file. */
 export async function withQuarantineSnapshot<T>(
@@ -31,7 +29,11 @@ export async function withQuarantineSnapshot<T>(
     if (/^\.?undo-.+\.snapshot\.db/.test(name)) await state.remove(name);
   const name = `undo-${operation}.snapshot.db`;
   try {
-    const { sha256 } = await link.call('snapshot.ofOperation', { operation }, snapshotMsMax);
+    const { sha256 } = await waitingWhileBusy(link).call(
+      'snapshot.ofOperation',
+      { operation },
+      snapshotMsMax,
+    );
     await fetchSnapshot(link, sha256, state.file(name));
     return await use(await readRestorable(state.file(name)));
   } catch (error) {
@@ -49,11 +51,10 @@ export async function withQuarantineSnapshot<T>(
 export async function distributeLatestSnapshot(
   state: StateDir,
   { bootstrapId: operation, readdressing }: Pick<ClusterRecord, 'bootstrapId' | 'readdressing'>,
-  agents: readonly NodeLink[],
+  links: readonly NodeLink[],
   report: PhaseReport,
 ): Promise<RestorableFile> {
   const { sources, quorum } = readdressing!;
-  const links = agents.map(waitingWhileBusy);
   const voters = links.filter(({ nodeAddress }) => sources.includes(nodeAddress.name));
   const views = await runOnAllAgents(voters, (link) => link.call('operation.look', { operation }));
   const logs = views
@@ -82,24 +83,4 @@ export async function distributeLatestSnapshot(
     where,
     ...refusals.noCompleteLog(),
   });
-}
-
-/**
- * Wraps an agent connection to retry calls while the agent is busy. For example, the agent may still be taking a
- * snapshot for an interrupted command.
- */
-function waitingWhileBusy(link: NodeLink): NodeLink {
-  const call: NodeLink['call'] = async (...args) => {
-    const untilMs = systemClock.monotonicMs() + snapshotMsMax;
-    for (;;) {
-      try {
-        return await link.call(...args);
-      } catch (error) {
-        if (!(error instanceof Fault && error.kind === 'busy') || systemClock.monotonicMs() > untilMs)
-          throw error;
-        await systemClock.sleep(busyPollMs);
-      }
-    }
-  };
-  return { ...link, call };
 }

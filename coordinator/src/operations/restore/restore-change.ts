@@ -32,6 +32,8 @@ import { resendWhereMissing, sendAndTest } from './send-and-test.js';
 
 export interface FileRestore {
   readonly file: RestorableFile;
+  /** The argument as typed, if it is `latest` or `s3:latest`. A rerun finds it in the audit log. */
+  readonly alias?: string | undefined;
   readonly without: readonly string[];
   readonly bumpRevision: number | undefined;
   readonly skipHashCheck: boolean;
@@ -122,7 +124,13 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
     return {
       nodes,
       steps,
-      before: { clusterId, generation, losses, snapshot: this.request.file.sha256 },
+      before: {
+        clusterId,
+        generation,
+        losses,
+        snapshot: this.request.file.sha256,
+        alias: this.request.alias,
+      },
       resume: restoreCommand,
       confirmation: { question, name },
     };

@@ -11,6 +11,7 @@ import { runOnAllAgents } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { openLocalFile } from '../../cluster/link/local-file.js';
 import { sendFile } from '../../cluster/link/send-file.js';
+import { waitingWhileBusy } from '../../cluster/link/wait-while-busy.js';
 import { testRestoreMsMax } from '../snapshots/test-restore-on-agent.js';
 import type { RestorableFile } from './restorable-file.js';
 
@@ -33,7 +34,7 @@ export async function sendAndTest(
 ): Promise<SnapshotContent> {
   const file = await openLocalFile(path, { sha256, bytes });
   try {
-    const tried = await runOnAllAgents(links, async (link) => {
+    const tried = await runOnAllAgents(links.map(waitingWhileBusy), async (link) => {
       const { name } = link.nodeAddress;
       const tell = byPercent(percentStep, (percent) =>
         report.note(`${name}: ${percent}% of ${sizeText(bytes)}`),

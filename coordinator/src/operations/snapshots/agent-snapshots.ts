@@ -9,8 +9,11 @@ import {
   ignoreRemovedNodeFailures,
   withAgents,
 } from '../../cluster/core/ask-agents.js';
+import { readLostCluster } from '../../cluster/core/lost-cluster.js';
 import { type Cluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
+import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { isRestored, missedRestore } from '../../cluster/status/scheduled-snapshots.js';
 
 export interface AgentSnapshot extends StoredSnapshot {
   readonly link: NodeLink;
@@ -43,6 +46,18 @@ async function snapshotsOn(link: NodeLink): Promise<AgentSnapshot[]> {
   const { snapshots } = await link.call('snapshot.list', {});
   const nowMs = Date.now() + link.clock.offsetMs;
   return snapshots.map((snapshot) => ({ ...snapshot, link, ageMs: nowMs - Date.parse(snapshot.at) }));
+}
+
+/** Whether an agent's newest scheduled snapshot was taken before the last finished restore, undo or recovery. */
+export async function newestPredatesRestore({ state }: Cluster, { link }: AgentSnapshot): Promise<boolean> {
+  const record = await readClusterRecord(state);
+  if (record === undefined || !isRestored(record) || record.underWay !== undefined) return false;
+  if ((await readLostCluster(state)) !== undefined) return false;
+  // The agent reports an age only for a snapshot of the current data.
+  const view = await link.call('peer.view', {}).catch((error: unknown) => {
+    throw nodeFailure(link.nodeAddress, error);
+  });
+  return view.snapshotAgeMs === null || missedRestore(view, record);
 }
 
 /** Returns this cluster's verified scheduled snapshots, newest first. Throws Failure if there are none. */

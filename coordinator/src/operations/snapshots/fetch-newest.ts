@@ -15,7 +15,12 @@ import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.
 import { nodeFailure } from '../../cluster/link/dial-error.js';
 import { fetchSnapshot, isInterrupted } from '../../cluster/link/fetch-file.js';
 import { snapshotGraceMs } from '../../cluster/status/scheduled-snapshots.js';
-import { type AgentSnapshot, requireScheduled, withAgentSnapshots } from './agent-snapshots.js';
+import {
+  type AgentSnapshot,
+  newestPredatesRestore,
+  requireScheduled,
+  withAgentSnapshots,
+} from './agent-snapshots.js';
 import { fetchedName, fetchedToPrune, partialFiles, partialName } from './plan/fetched-files.js';
 
 /** A running download writes at least once a minute. The margin covers the clock skew of a file server. */
@@ -34,6 +39,7 @@ export interface Fetched {
   /** The snapshot interval, or null if the topology has no schedule. */
   readonly every: string | null;
   readonly overdue: boolean;
+  readonly predatesRestore: boolean;
   readonly pruned: readonly string[];
   /** The new paths of damaged local copies that were moved aside. */
   readonly damaged: readonly string[];
@@ -51,6 +57,7 @@ export async function fetchNewest(context: CommandContext, { to, keep }: FetchRe
   const settings = cluster.topology.snapshots;
   return withAgentSnapshots(cluster, async (found) => {
     const candidates = requireScheduled(cluster, found);
+    const predatesRestore = await newestPredatesRestore(cluster, candidates[0]!);
     await removeAbandoned(directory, partialFiles(await linuxFiles.list(directory), bootstrapId));
     const skipped: Fetched['skipped'][number][] = [];
     const damaged: string[] = [];
@@ -66,7 +73,7 @@ export async function fetchNewest(context: CommandContext, { to, keep }: FetchRe
       }
       const old = fetchedToPrune(await linuxFiles.list(directory), bootstrapId, name, keep);
       return {
-        ...{ file, snapshot, copied, damaged, skipped, silent: found.silent },
+        ...{ file, snapshot, predatesRestore, copied, damaged, skipped, silent: found.silent },
         every: settings?.every ?? null,
         overdue: snapshot.ageMs > snapshotGraceMs(settings),
         pruned: await removeFiles(directory, old),

@@ -7,11 +7,17 @@ import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { ageText } from '../../base/durations.js';
 import { Failure } from '../../base/failure.js';
-import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { readLostCluster } from '../../cluster/core/lost-cluster.js';
+import { type Cluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import { clusterIdentity, listBucket } from './bucket-snapshots.js';
 import { readDecryptionKeys } from './decryption-keys.js';
 import type { LocatedSnapshot } from './located-snapshot.js';
-import { isFromOtherCluster, selectRemote } from './plan/remote-snapshot.js';
+import {
+  isFromOtherCluster,
+  predatesRestore,
+  predatesRestoreText,
+  selectRemote,
+} from './plan/remote-snapshot.js';
 import { bucketScheme, type SnapshotRequest } from './plan/snapshot-argument.js';
 import { readFailure } from './read-failure.js';
 
@@ -80,6 +86,14 @@ export async function locateInBucket(
       ...refusals.snapshotByName({ command: sameCommandWith(argument, name), fixes: [otherSnapshot.next] }),
     });
   if (doubt !== undefined) terminal.show(`warning: ${name} ${doubt}`);
+  // The cluster record of a rebuild has no data yet, so the lost cluster's snapshots are the current ones.
+  const record = (await readLostCluster(cluster.state)) ?? (await readClusterRecord(cluster.state));
+  if (wanted === 'latest' && predatesRestore(description.incarnationId, record))
+    throw new Failure({
+      exit: 'refused',
+      what: `${name} ${predatesRestoreText}`,
+      ...refusals.latestPredatesRestore({ command: sameCommandWith(argument, name) }),
+    });
   return {
     ...{ name, bytes: sizeBytes, sha256 },
     title: `Download and decrypt ${sizeText(sizeBytes)}`,

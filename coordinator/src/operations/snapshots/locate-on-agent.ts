@@ -8,16 +8,22 @@ import { Failure } from '../../base/failure.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
 import { snapshotChunks } from '../../cluster/link/fetch-file.js';
-import { type AgentSnapshot, type AgentSnapshots, requireScheduled } from './agent-snapshots.js';
+import {
+  type AgentSnapshot,
+  type AgentSnapshots,
+  newestPredatesRestore,
+  requireScheduled,
+} from './agent-snapshots.js';
 import type { LocatedSnapshot } from './located-snapshot.js';
+import { predatesRestoreText } from './plan/remote-snapshot.js';
 import type { OnAgent } from './plan/snapshot-argument.js';
 
-export function locateOnAgent(
+export async function locateOnAgent(
   terminal: Terminal,
   cluster: Cluster,
   found: AgentSnapshots,
   { node, name }: OnAgent,
-): LocatedSnapshot {
+): Promise<LocatedSnapshot> {
   const snapshot =
     name === 'latest'
       ? latestOnAgents(cluster, found)
@@ -39,6 +45,12 @@ export function locateOnAgent(
     if (cluster.topology.snapshots?.s3 !== undefined)
       terminal.show('latest covers only the agents; the newest snapshot in the bucket is s3:latest');
     for (const why of unreachable) terminal.show(`warning: a newer snapshot may exist: ${why}`);
+    if (await newestPredatesRestore(cluster, snapshot))
+      throw new Failure({
+        exit: 'refused',
+        what: `${stored} ${predatesRestoreText}`,
+        ...refusals.latestPredatesRestore({ command: sameCommandWith('latest', stored) }),
+      });
   }
   return {
     ...{ name: stored, bytes, sha256 },

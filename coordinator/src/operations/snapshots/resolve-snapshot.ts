@@ -40,8 +40,8 @@ export async function withSnapshotArgument<T>(
   const exists = (await linuxFiles.stat(argument)).kind !== 'missing';
   const parsed = exists ? ({ kind: 'file' } as const) : parseSnapshotArgument(argument, nodes);
   if (parsed.kind === 'agent')
-    return withAgentSnapshots(cluster, (found) =>
-      useLocated(locateOnAgent(context.terminal, cluster, found, parsed)),
+    return withAgentSnapshots(cluster, async (found) =>
+      useLocated(await locateOnAgent(context.terminal, cluster, found, parsed)),
     );
   if (parsed.kind === 'bucket')
     return useLocated(await locateInBucket(context, cluster, request, parsed.name));

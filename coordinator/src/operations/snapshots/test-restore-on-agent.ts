@@ -14,6 +14,7 @@ import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { openLocalFile } from '../../cluster/link/local-file.js';
 import { sendFile } from '../../cluster/link/send-file.js';
+import { waitingWhileBusy } from '../../cluster/link/wait-while-busy.js';
 import { checkSnapshotFile, isTooOldFor, refuseNewerSnapshot, type SnapshotFile } from './snapshot-file.js';
 
 /**
@@ -58,7 +59,11 @@ export async function testRestoreFromFile(
       const etcd = etcds.get(link.nodeAddress.name);
       if (etcd !== undefined && isTooOldFor(file.backend, etcd)) continue;
       try {
-        return { ...file, on: link.nodeAddress.name, content: await tryOn(link, file, progress) };
+        return {
+          ...file,
+          on: link.nodeAddress.name,
+          content: await tryOn(link === links.at(-1) ? waitingWhileBusy(link) : link, file, progress),
+        };
       } catch (error) {
         const failure = nodeFailure(link.nodeAddress, error);
         // Try the next host only if the error is host-specific (disk full, etcd missing, agent busy). A bad snapshot

@@ -4,7 +4,7 @@ import { shellWord } from '../shell-word.js';
 
 /** Returns the `data restore` command without options. A leading dash is escaped so that the prefix is not parsed as an option. */
 export function restoreCommand(prefix: string): string {
-  return `${coordinator()} data restore ${shellWord(prefix.replace(/^-/, '\\x2d'))}`;
+  return `${coordinator()} data restore ${prefix === '' ? '--all' : shellWord(prefix.replace(/^-/, '\\x2d'))}`;
 }
 
 export const keyRefusals = {

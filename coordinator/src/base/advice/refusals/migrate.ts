@@ -41,6 +41,10 @@ export const migrateRefusals = {
   comparisonStopped: () => ({
     next: `${runAgainToResume} the migration`,
   }),
+  /** The command is not stored, because it may contain a password. */
+  migrationUnfinished: () => ({
+    next: 'run the same migrate command again to finish the migration and compare the keys with the source',
+  }),
   migrationNotCompared: () => ({
     next: 'run the same migrate command again to compare the keys with the source',
   }),

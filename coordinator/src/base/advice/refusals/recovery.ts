@@ -1,6 +1,7 @@
 /** Advice for cases in which `coordinator recover` is unsafe or not yet needed. */
 import { coordinator, sameCommand } from '../coordinator.js';
 import type { AdviceContext } from '../row.js';
+import { linkRefusals } from './link.js';
 
 const restoreCopyOf = (dataDir: string, node: string) =>
   `copy ${dataDir}/member/snap/db from ${node} to this host, then ${coordinator()} restore FILE --skip-hash-check`;
@@ -42,12 +43,25 @@ export const recoveryRefusals = {
     ].join('\n'),
   }),
   /** Advice for a recovery blocked by unreachable nodes. `enough` is true if bringing them back would restore quorum. */
-  survivorsSilent: ({ nodes, enough }: { nodes: readonly string[]; enough: boolean }) => ({
+  survivorsSilent: ({
+    nodes,
+    enough,
+    slow = [],
+  }: {
+    nodes: readonly string[];
+    enough: boolean;
+    slow?: readonly string[];
+  }) => ({
     next: [
-      enough
-        ? 'bring the unreachable hosts back online first; that restores quorum with no data loss'
-        : 'bring the unreachable hosts back online if possible: they may have newer data than the reachable nodes',
-      readdressAdvice(),
+      ...slow.map((node) => linkRefusals.agentSlow({ node }).next),
+      ...(slow.length === nodes.length
+        ? []
+        : [
+            enough
+              ? 'bring the unreachable hosts back online first; that restores quorum with no data loss'
+              : 'bring the unreachable hosts back online if possible: they may have newer data than the reachable nodes',
+            readdressAdvice(),
+          ]),
       `or, if the hosts are permanently lost: ${sameCommand(...nodes.map((node) => `--give-up ${node}`))}`,
     ].join('\n'),
   }),

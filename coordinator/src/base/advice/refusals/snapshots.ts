@@ -18,6 +18,11 @@ export const snapshotRefusals = {
   snapshotByName: ({ command, fixes }: { command: string; fixes: readonly string[] }) => ({
     next: [...fixes, `${command}   # uses this snapshot anyway`].join('\n'),
   }),
+  latestPredatesRestore: ({ command }: { command: string }) => ({
+    cause:
+      'no snapshot of the current data exists there yet; agents with a schedule take one as soon as they can',
+    next: `${coordinator()} snapshot list   # choose a snapshot by name\n${command}   # uses this snapshot anyway`,
+  }),
   latestInBucket: ({ command, fixes }: { command: string; fixes: readonly string[] }) => ({
     next: [`${command}   # uses the bucket instead`, ...fixes].join('\n'),
   }),
@@ -32,9 +37,9 @@ export const snapshotRefusals = {
     next: `${runAgain} with --credentials-file FILE, for credentials that allow s3:ListBucket and s3:GetObject`,
   }),
   bucketUnreadable: () => ({ next: `once the bucket is available, ${runAgain}` }),
-  otherSnapshotUnderWay: () => ({
-    cause: 'a restore must finish with the snapshot that it started with, and latest may now be a newer one',
-    next: `${coordinator()} restore --resume   # finishes with the original snapshot\nto roll back instead: ${coordinator()} restore undo`,
+  otherSnapshotUnderWay: ({ canTakeBack }: { canTakeBack: boolean }) => ({
+    cause: 'a restore must finish with the snapshot that it started with',
+    next: `${coordinator()} restore --resume   # finishes with the original snapshot${canTakeBack ? `\nto roll back instead: ${coordinator()} restore undo` : ''}`,
   }),
   snapshotTooNew: ({ theirs, ours }: { theirs: string; ours: string }) => ({
     cause: 'etcd cannot reliably read data written by a newer version',

@@ -5,7 +5,12 @@ import type { Contact } from '../../../cluster/core/plan/tls-failure.js';
 export type ObservedNode = { readonly name: string } & (
   | { readonly kind: 'reported'; readonly report: DiskReport }
   /** The agent is unreachable. `etcdAnswers` is true if etcd on that node still responds. */
-  | { readonly kind: 'silent'; readonly why: string; readonly etcdAnswers: boolean }
+  | {
+      readonly kind: 'silent';
+      readonly why: string;
+      readonly etcdAnswers: boolean;
+      readonly isSlow?: boolean;
+    }
 );
 
 export interface RecoveryInputs {

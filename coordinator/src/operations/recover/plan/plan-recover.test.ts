@@ -291,7 +291,7 @@ describe('the screen', () => {
 
       Steps:
         1. start etcd on etcd1 so that the snapshot includes the latest raft log entries
-        2. save a snapshot of etcd0, etcd1 to this host, one file per node
+        2. save a snapshot of etcd0, etcd1 to this host, one file per node; skip etcd1 if etcd does not start there
         3. test the snapshot of etcd0 on every participating node
         4. move all data on etcd0, etcd1, etcd2 aside; nothing is deleted
         5. restore that snapshot on etcd0, etcd1, etcd2 with a new cluster ID

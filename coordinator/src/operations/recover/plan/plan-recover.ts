@@ -30,6 +30,8 @@ export interface ObservedDisks {
     readonly why: string;
     readonly etcdAnswers: boolean;
     readonly givenUp: boolean;
+    /** Set if the host is up, but its agent did not respond in time. */
+    readonly isSlow?: true;
   }[];
   readonly voters: readonly ReportedMember[];
 }
@@ -114,6 +116,7 @@ export function planRecover(situation: RecoveryInputs): RecoverPlan {
               why: each.why,
               etcdAnswers: each.etcdAnswers,
               givenUp: givenUp.includes(each.name),
+              ...(each.isSlow ? { isSlow: true as const } : {}),
             },
           ]
         : [],

@@ -13,7 +13,7 @@ import { changesSince, type Revisions, requiredRevisionBump, watchingClients } f
 
 /** A node's state before a restore. If the node is unreachable, `why` is an error message that names the node. */
 export type NodeFacts = { readonly name: string } & (
-  | { readonly kind: 'silent'; readonly why: string }
+  | { readonly kind: 'silent'; readonly why: string; readonly isSlow?: boolean }
   | {
       readonly kind: 'linked';
       /** The agent's configuration generation, or 0 if it is enrolled but has never received a member spec. */
@@ -54,6 +54,8 @@ export interface RestoreFacts {
   readonly revisions: Revisions;
   /** Whether the cluster's etcd version supports bumping the revision during a restore. */
   readonly canBump: boolean;
+  /** Whether the restore follows `rebuild`. The hosts then have no data to lose or to roll back to. */
+  readonly isOnNewHosts?: boolean;
   /** The etcd version to switch to, if any. */
   readonly switchesTo?: string | undefined;
   /** The backend quota that the snapshot must fit within. Omitted when restoring the members' own data. */
@@ -133,7 +135,11 @@ export function planRestore(
     ],
     steps: [
       `pause every agent, suspending automatic starts and repairs on ${nodes.join(', ')}`,
-      `stop etcd on ${nodes.join(', ')} and move its data aside, keeping it for ${coordinator()} restore undo`,
+      ...(facts.isOnNewHosts
+        ? []
+        : [
+            `stop etcd on ${nodes.join(', ')} and move its data aside, keeping it for ${coordinator()} restore undo`,
+          ]),
       ...(facts.switchesTo === undefined
         ? []
         : [`switch to etcd ${facts.switchesTo}, as specified in the topology`]),
@@ -157,7 +163,7 @@ function refusalsOf(node: NodeFacts, { snapshot, leaveOut }: RestoreFacts): Refu
     return [
       {
         what: node.why,
-        ...advice.nodeSilent(inTheWay),
+        next: advice[node.isSlow ? 'agentSlow' : 'nodeSilent'](inTheWay).next,
       },
     ];
   const refusals: Refusal[] = [];
@@ -215,7 +221,7 @@ function refusalsOfAll(wanted: readonly NodeFacts[], facts: RestoreFacts): Refus
  * Describes the data that the restore will discard, based on each member's current revision. This cannot be determined
  * for unresponsive members.
  */
-function lossesOf({ nodes, snapshot, revisions }: RestoreFacts): string[] {
+function lossesOf({ nodes, snapshot, revisions, isOnNewHosts }: RestoreFacts): string[] {
   const { content } = snapshot;
   if (content === undefined) return [];
   const told = nodes.flatMap((node) =>
@@ -233,7 +239,7 @@ function lossesOf({ nodes, snapshot, revisions }: RestoreFacts): string[] {
     );
   }
   const silent = nodes.filter(({ name }) => !told.some((each) => each.name === name)).map(({ name }) => name);
-  if (silent.length > 0)
+  if (silent.length > 0 && !isOnNewHosts)
     lines.push(
       `etcd is not responding on ${silent.join(', ')}: any changes there that are newer than the snapshot will be lost`,
     );

@@ -1,5 +1,6 @@
 /** Selects a snapshot in the bucket, and checks that it belongs to this cluster. */
 import type { RemoteSnapshot, SnapshotDescription } from '@etcd-agent/offsite';
+import type { ClusterRecord } from '../../../store/state/records.js';
 
 export interface Selection {
   readonly snapshot: RemoteSnapshot;
@@ -24,6 +25,18 @@ export interface ClusterIdentity {
   readonly name: string;
   /** The current ID and the earlier ones, because every restore and recovery changes it. */
   readonly incarnationIds: readonly string[];
+}
+
+export const predatesRestoreText =
+  'was taken before the last restore, undo, recovery or migration, so it may contain discarded data';
+
+/** Whether a finished restore, undo or recovery has replaced the data of this incarnation. */
+export function predatesRestore(
+  incarnationId: string | undefined,
+  record: ClusterRecord | undefined,
+): boolean {
+  const replaced = record?.previous.slice(record.underWay === undefined ? 0 : 1) ?? [];
+  return replaced.some(({ bootstrapId }) => bootstrapId === incarnationId);
 }
 
 export function isFromOtherCluster(

@@ -1,7 +1,7 @@
 /** Stores a migration until its keys have been compared, so that a rerun resumes it instead of starting over. */
 import * as z from 'zod';
-import type { ClusterRecord } from '../../store/state/records.js';
-import type { StateDir } from '../../store/state/state-dir.js';
+import type { ClusterRecord } from './records.js';
+import type { StateDir } from './state-dir.js';
 
 const file = 'migration.json';
 
