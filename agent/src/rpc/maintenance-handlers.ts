@@ -9,10 +9,10 @@ import type { AgentMethods, Handlers } from '@etcd-agent/protocol';
 import { Fault } from '@etcd-agent/protocol';
 import { readV2Usage } from '../disk-report/members-on-disk.js';
 import { resolveEtcdChoice } from '../install/use-etcd.js';
+import { clientConnections } from '../member/client-connections.js';
 import { etcdProgram } from '../member/etcd-program.js';
 import { optionProblems } from '../member/option-problems.js';
 import { ownEndpoint } from '../member/own-endpoint.js';
-import { plaintextConnections } from '../member/plaintext-connections.js';
 import { readDatabase } from '../member/read-database.js';
 import type { CallContext } from './call-context.js';
 import { guardedDefrag } from './guarded-defrag.js';
@@ -24,6 +24,7 @@ type MaintenanceMethods = Pick<
   | 'etcd.trial'
   | 'etcd.storedMembers'
   | 'etcd.clients'
+  | 'etcd.connections'
   | 'etcd.plaintextConnections'
   | 'etcd.upgradeFacts'
   | 'etcd.tryOptions'
@@ -79,7 +80,9 @@ export const maintenanceHandlers: Handlers<MaintenanceMethods, CallContext> = {
     return { clients: clients.sort((a, b) => b.connections - a.connections).slice(0, 1_000) };
   },
 
-  'etcd.plaintextConnections': (_params, { host }) => plaintextConnections(host),
+  'etcd.connections': (_params, { host }) => clientConnections(host, 'all'),
+
+  'etcd.plaintextConnections': (_params, { host }) => clientConnections(host, 'plaintext'),
 
   async 'etcd.tryOptions'({ options, program }, { host }) {
     const path =

@@ -76,6 +76,7 @@ describe('the methods of an agent', () => {
       'etcd.trial': 'coordinator',
       'etcd.tryOptions': 'coordinator',
       'etcd.clients': 'coordinator',
+      'etcd.connections': 'coordinator',
       'etcd.plaintextConnections': 'coordinator',
       'etcd.storedMembers': 'coordinator',
       'etcd.upgradeFacts': 'coordinator',

@@ -237,10 +237,7 @@ async function observeApply(
   const closing = known
     .filter((node) => targetOf(node)?.clientURL !== node.clientURL)
     .map(({ name }) => name);
-  const clients = await clientsOf(
-    reached.links.filter(({ nodeAddress }) => closing.includes(nodeAddress.name)),
-    nodeAddresses,
-  );
+  const clients = await clientsOf(reached.links, nodeAddresses, closing);
   const plaintextUsers = await observePlaintextUsers(reached.links, known, targets);
   const facts = await observeRestarts(
     await openMaintenance(state.path),

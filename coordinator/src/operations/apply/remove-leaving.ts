@@ -32,10 +32,7 @@ export async function removeLeaving(
     ['cluster.yaml', withoutNodesOf(cluster.topology, left, (await state.text('cluster.yaml'))!)],
   ]);
   return withAgents(cluster, nodeAddresses, async (reached) => {
-    const clients = await clientsOf(
-      reached.links.filter(({ nodeAddress }) => left.includes(nodeAddress.name)),
-      nodeAddresses,
-    );
+    const clients = await clientsOf(reached.links, nodeAddresses, left);
     await recordCertificatesBeforeRemoval(cluster, left, reached);
     await removeMembers(context, left, reached, operation);
     await operation.step('update the agents', () =>

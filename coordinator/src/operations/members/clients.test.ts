@@ -1,7 +1,7 @@
 /** Tests how applications connected to a member are detected and reported. */
 import { expect, it } from 'vitest';
 import { nodeAddresses } from '../../testing/situations.js';
-import { applicationsIn, clientNotes } from './clients.js';
+import { applicationsIn, clientNotes, withoutAgents } from './clients.js';
 
 const nodes = nodeAddresses(3);
 const [first, second] = nodes.map(({ address }) => address);
@@ -15,6 +15,23 @@ it('agents, and an etcd that speaks to itself, are no applications; one on the s
   expect(applicationsIn(clients, 'n0', nodes)).toEqual([{ address: '10.9.0.1', connections: 2 }]);
   expect(applicationsIn([{ address: second!, connections: 5 }], 'n0', nodes)).toEqual([
     { address: second, connections: 4 },
+  ]);
+});
+
+it('an agent with several connections is not listed as an application, but a client on its host is', () => {
+  const local = { address: first!, port: 2379 };
+  const socket = (port: number) => ({ address: second!, port });
+  const sample = (incoming: number[], own: number[]) =>
+    new Map([
+      [
+        'n0',
+        { incoming: incoming.map((port) => ({ local, remote: socket(port), isShared: false })), own: [] },
+      ],
+      ['n1', { incoming: [], own: own.map(socket) }],
+    ]);
+  expect(withoutAgents('n0', [sample([1, 2], [1]), sample([1, 2, 3], [1, 2])])).toEqual([]);
+  expect(withoutAgents('n0', [sample([1, 2, 4], [1, 2]), sample([1, 2, 4], [1])])).toEqual([
+    { address: second, connections: 1 },
   ]);
 });
 

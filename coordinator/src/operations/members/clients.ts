@@ -2,7 +2,8 @@
  * Finds the applications connected to a member that is being removed or moved, and lists the endpoints they should use
  * afterward.
  */
-import type { DnsReport } from '@etcd-agent/protocol';
+import type { DnsReport, PlaintextConnections } from '@etcd-agent/protocol';
+import { ignoreUnknownMethod } from '../../cluster/core/agent-level.js';
 import { askAgents } from '../../cluster/core/ask-agents.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import { resolved } from '../../cluster/preflight/judge-dns.js';
@@ -16,28 +17,63 @@ export interface MemberClient {
   readonly connections: number;
 }
 
-/** Asks each agent which clients are connected to its member. Agents that do not respond are skipped. */
+type Connected = Omit<MemberClient, 'node'>;
+/** The sockets that each agent reported, by node name. */
+type Sample = ReadonlyMap<string, PlaintextConnections>;
+
+/**
+ * Lists the applications connected to `members`, or to all members. Pass the links to all agents, because each one
+ * identifies its own connections. A member whose agent does not respond is skipped.
+ */
 export async function clientsOf(
   links: Reached['links'],
   nodeAddresses: readonly NodeAddress[],
+  members: readonly string[] = nodeAddresses.map(({ name }) => name),
 ): Promise<MemberClient[]> {
-  const { answered } = await askAgents({ links, failures: [] }, async (link) => {
-    const [{ clients }, [lookups]] = await Promise.all([
-      link.call('etcd.clients', {}),
-      resolveNames([link], nodeAddresses),
-    ]);
-    return applicationsIn(clients, link.nodeAddress.name, nodeAddresses, lookups?.report);
+  const asked = links.filter(({ nodeAddress }) => members.includes(nodeAddress.name));
+  if (asked.length === 0) return [];
+  const samples = [await sampleSockets(links), await sampleSockets(links)] as const;
+  const unreported = nodeAddresses.filter(({ name }) => !samples[1].has(name));
+  const { answered } = await askAgents({ links: asked, failures: [] }, async (link) => {
+    const { name } = link.nodeAddress;
+    const dns = unreported.length === 0 ? undefined : (await resolveNames([link], nodeAddresses))[0]?.report;
+    return samples[1].has(name)
+      ? applicationsIn(withoutAgents(name, samples), name, unreported, dns)
+      : applicationsIn((await link.call('etcd.clients', {})).clients, name, nodeAddresses, dns);
   });
   return answered.flatMap(({ nodeAddress: { name: node }, value }) =>
     value.map((each) => ({ node, ...each })),
   );
 }
 
-type Connected = Omit<MemberClient, 'node'>;
+async function sampleSockets(links: Reached['links']): Promise<Sample> {
+  const { answered } = await askAgents({ links, failures: [] }, (link) =>
+    ignoreUnknownMethod(link.call('etcd.connections', {})),
+  );
+  return new Map(answered.flatMap(({ nodeAddress, value }) => (value ? [[nodeAddress.name, value]] : [])));
+}
 
 /**
- * Counts application connections. Subtracts the cluster's own connections to the member: one from each agent, and one
- * per scheme from etcd itself for the JSON gateway.
+ * Counts the connections to a member that no agent reports as its own. A connection must be in both samples, because
+ * an agent can open or close one between its own report and the member's.
+ */
+export function withoutAgents(node: string, samples: readonly [Sample, Sample]): Connected[] {
+  const text = ({ address, port }: PlaintextConnections['own'][number]) => `${address} ${port}`;
+  const ofAgents = new Set(samples.flatMap((each) => [...each.values()].flatMap(({ own }) => own.map(text))));
+  const [first, second] = samples.map(
+    (each) => new Map(each.get(node)?.incoming.map(({ remote }) => [text(remote), remote.address])),
+  );
+  const counts = new Map<string, number>();
+  for (const [socket, address] of second!)
+    if (first!.has(socket) && !ofAgents.has(socket)) counts.set(address, (counts.get(address) ?? 0) + 1);
+  return [...counts]
+    .map(([address, connections]) => ({ address, connections }))
+    .sort((a, b) => b.connections - a.connections);
+}
+
+/**
+ * Subtracts the usual connections of nodes whose agents are too old to identify them, or did not respond: one from each
+ * agent, and one per scheme from the member itself for its JSON gateway.
  */
 export function applicationsIn(
   clients: readonly Connected[],

@@ -42,10 +42,7 @@ export function removeChange(
       const removal = await openRemoval(context, node);
       const { cluster, record } = removal;
       const reached = await scope.agents(cluster, cluster.nodeAddresses);
-      const clients = await clientsOf(
-        reached.links.filter(({ nodeAddress }) => nodeAddress.name === node),
-        cluster.nodeAddresses,
-      );
+      const clients = await clientsOf(reached.links, cluster.nodeAddresses, [node]);
       const facts = await observeRemoval(removal, reached);
       shown ??= facts;
       const staying = wantedNodes(cluster.nodeAddresses, record).filter(({ name }) => name !== node);

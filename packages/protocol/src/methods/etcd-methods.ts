@@ -100,6 +100,12 @@ export const etcdMethods = defineMethods({
         .max(1_000),
     }),
   },
+  /** Lists the connections to all of the member's client listeners. */
+  'etcd.connections': {
+    roles: ['coordinator'],
+    params: z.strictObject({}),
+    result: plaintextConnectionsSchema,
+  },
   /** Lists the connections to the member's http client listeners. */
   'etcd.plaintextConnections': {
     roles: ['coordinator'],

@@ -1,4 +1,4 @@
-/** The connections that an agent reports before a member's http client port is closed. */
+/** The connections that an agent reports before a member's client port is closed. */
 import * as z from 'zod';
 import { portSchema } from './ids.js';
 
@@ -7,7 +7,7 @@ export const connectionsMax = 2_000;
 const socketAddress = z.strictObject({ address: z.string().max(100), port: portSchema });
 
 export const plaintextConnectionsSchema = z.strictObject({
-  /** Established connections to the running etcd's http client listeners, excluding those that etcd opened itself. */
+  /** Established connections to the running etcd's client listeners, excluding those that etcd opened itself. */
   incoming: z
     .array(
       z.strictObject({

@@ -1,15 +1,14 @@
-/** Lists the connections to the http client listeners of the running etcd. */
+/** Lists the connections to the client listeners of the running etcd. */
 import { parseEnvFile } from '@etcd-agent/etcd';
 import { establishedSockets, readStartedWith, socketsOf, type TcpSocket } from '@etcd-agent/platform';
 import { connectionsMax, type PlaintextConnections } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { hostIn } from './addresses.js';
 
-export async function plaintextConnections({
-  files,
-  paths,
-  services,
-}: Pick<AgentHost, 'files' | 'paths' | 'services'>): Promise<PlaintextConnections> {
+export async function clientConnections(
+  { files, paths, services, store }: Pick<AgentHost, 'files' | 'paths' | 'services' | 'store'>,
+  listeners: 'plaintext' | 'all',
+): Promise<PlaintextConnections> {
   const [running, service] = await Promise.all([
     readStartedWith(files, paths.startedWith),
     services.observe(),
@@ -17,12 +16,14 @@ export async function plaintextConnections({
   const urls =
     parseEnvFile(running?.settings ?? '')
       .values.get('ETCD_LISTEN_CLIENT_URLS')
-      ?.split(',') ?? [];
+      ?.split(',') ??
+    (await store.spec())?.etcd.listenClientURLs ??
+    [];
   const sockets = await establishedSockets();
   const ofEtcd = 'pid' in service && service.pid !== undefined ? await socketsOf(service.pid) : undefined;
   const ofAgent = await socketsOf(process.pid);
   return {
-    incoming: incomingTo(urls, sockets, ofEtcd).slice(0, connectionsMax),
+    incoming: incomingTo(urls, sockets, ofEtcd, listeners).slice(0, connectionsMax),
     own: sockets
       .filter(({ inode }) => ofAgent?.has(inode))
       .map(({ local }) => local)
@@ -38,6 +39,7 @@ export function incomingTo(
   listenClientURLs: readonly string[],
   sockets: readonly TcpSocket[],
   ofEtcd: ReadonlySet<string> | undefined,
+  listeners: 'plaintext' | 'all' = 'plaintext',
 ): PlaintextConnections['incoming'] {
   const text = ({ address, port }: TcpSocket['local']) => `${address} ${port}`;
   const byEnds = new Map(sockets.map((each) => [`${text(each.local)} ${text(each.remote)}`, each]));
@@ -46,9 +48,11 @@ export function incomingTo(
     return client !== undefined && (ofEtcd?.has(client.inode) ?? (uid !== 0 && client.uid === uid));
   };
   return listenClientURLs
-    .filter((url) => url.startsWith('http:'))
+    .filter((url) => listeners === 'all' || url.startsWith('http:'))
     .flatMap((url) => {
-      const isShared = listenClientURLs.includes(url.replace('http:', 'https:'));
+      const isShared = ['http', 'https'].every((scheme) =>
+        listenClientURLs.includes(url.replace(/^\w+/, scheme)),
+      );
       const hosts = ['0.0.0.0', '::'].includes(hostIn(url)) ? undefined : [hostIn(url)];
       return sockets
         .filter(({ local }) => url.endsWith(`:${local.port}`) && (hosts?.includes(local.address) ?? true))

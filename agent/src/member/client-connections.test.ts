@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { incomingTo } from './plaintext-connections.js';
+import { incomingTo } from './client-connections.js';
 
 const etcdUid = 998;
 
