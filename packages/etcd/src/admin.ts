@@ -72,6 +72,11 @@ export interface EtcdAdmin {
    */
   hashKV(revision: string): Promise<KeyHash>;
   /**
+   * Makes the member read its whole database, which loads the file into the page cache. Uses the Hash call and discards
+   * the result. Unlike `hashKV`, that call reads in its own transaction, so writes continue.
+   */
+  preload(): Promise<void>;
+  /**
    * Acquires a lock that prevents agents from changing the membership concurrently. The lock is advisory, so the owner
    * must still re-read the cluster state.
    *

@@ -105,6 +105,12 @@ class Etcd3Admin implements EtcdAdmin {
     });
   }
 
+  preload(): Promise<void> {
+    return this.call(async () => {
+      await this.client.maintenance.hash();
+    });
+  }
+
   put(key: string, value: string): Promise<void> {
     return this.call(async () => {
       await this.client.put(key).value(value).exec();

@@ -72,6 +72,11 @@ export class ForeignClient {
     return this.ask('Maintenance/HashKV', encodeUint64Fields([revision]), (reply) => hashIn(reply, revision));
   }
 
+  /** See `EtcdAdmin.preload`. */
+  preload(): Promise<void> {
+    return this.ask('Maintenance/Hash', encodeMessage(), () => undefined);
+  }
+
   /** Transfers leadership. This member must be the leader. */
   moveLeader(to: MemberId): Promise<void> {
     return this.ask('Maintenance/MoveLeader', encodeUint64Fields([uint64Of(to)]), () => undefined);

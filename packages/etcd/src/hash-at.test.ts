@@ -9,6 +9,7 @@ const live: KeyHash = { hash: 7, revision: '90', compactRevision: '90' };
 function resting(atCompacted: () => KeyHash) {
   return {
     status: async () => ({ revision: '90' }) as never,
+    preload: async () => {},
     hashKV: async (revision: string) => (revision === '0' ? live : atCompacted()),
   };
 }
@@ -34,7 +35,36 @@ describe('the hash at the newest revision, which was compacted', () => {
 it('a write while it is asked for changes nothing: the hash is of the revision that was wanted', async () => {
   const admin = {
     status: async () => ({ revision: '90' }) as never,
+    preload: async () => {},
     hashKV: async (revision: string) => ({ ...live, revision: revision === '0' ? '91' : revision }),
   };
   expect((await hashAt(admin, '90')).revision).toBe('90');
+});
+
+describe('a large database', () => {
+  function member(preload: () => Promise<void>) {
+    const calls: string[] = [];
+    const admin = {
+      // A client writes during the preload.
+      status: async () => ({ revision: calls.length === 0 ? '90' : '95', dbSizeBytes: 1e9 }) as never,
+      preload: () => preload().then(() => void calls.push('preload')),
+      hashKV: async (revision: string) => {
+        calls.push(`hashKV ${revision}`);
+        return { ...live, revision: revision === '0' ? '95' : revision };
+      },
+    };
+    return { admin, calls };
+  }
+
+  it('is preloaded, and then blocked by only one HashKV call', async () => {
+    const { admin, calls } = member(async () => {});
+    await hashAt(admin, '90');
+    expect(calls).toEqual(['preload', 'hashKV 90']);
+  });
+
+  it('is not hashed if the preload times out', async () => {
+    const { admin, calls } = member(() => Promise.reject(new EtcdError('deadline', '', 'timed out')));
+    await expect(hashAt(admin, '90')).rejects.toMatchObject({ kind: 'deadline' });
+    expect(calls).toEqual([]);
+  });
 });

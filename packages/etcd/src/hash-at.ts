@@ -8,12 +8,25 @@
  */
 import type { EtcdAdmin, KeyHash } from './admin.js';
 
-/** Like `hashKV`, but also works when the latest revision is the compaction revision. */
+/** A smaller database is read from disk in a fraction of a second. */
+const preloadBytesMin = 4 * 1024 ** 2;
+
+/**
+ * Like `hashKV`, but also works when the latest revision is the compaction revision.
+ *
+ * While HashKV runs, the member neither applies writes nor renews leases. It reads the file page by page without
+ * readahead, which takes 30 s instead of 0.6 s for 800 MB that are not in the page cache. The file is therefore preloaded.
+ */
 export async function hashAt(
-  admin: Pick<EtcdAdmin, 'status' | 'hashKV'>,
+  admin: Pick<EtcdAdmin, 'status' | 'hashKV' | 'preload'>,
   revision: string,
 ): Promise<KeyHash> {
-  if ((await admin.status()).revision === revision) {
+  let status = await admin.status();
+  if (status.dbSizeBytes >= preloadBytesMin) {
+    await admin.preload();
+    status = await admin.status();
+  }
+  if (status.revision === revision) {
     const newest = await admin.hashKV('0');
     // Check the revision again, because a write may have happened since the status call.
     if (newest.revision === revision) return newest;

@@ -12,7 +12,7 @@ import { encodeUint64Fields, FieldReader } from './wal-record.js';
 
 export type EtcdReader = Pick<EtcdAdmin, 'endpoint' | 'status' | 'memberList' | 'linearizableRead' | 'close'>;
 
-interface MemberCalls extends Pick<EtcdAdmin, 'hashKV' | 'moveLeader'> {
+interface MemberCalls extends Pick<EtcdAdmin, 'hashKV' | 'preload' | 'moveLeader'> {
   /**
    * Tests whether the cluster can commit writes by sending a no-op request through raft. Unlike a put, it does not
    * change the revision and cannot raise the NOSPACE alarm.
@@ -110,6 +110,7 @@ export function readerOf(
     moveLeader: (to) => ask('Maintenance/MoveLeader', encodeUint64Fields([uint64Of(to)]), () => undefined),
     hashKV: (revision) =>
       ask('Maintenance/HashKV', encodeUint64Fields([revision]), (reply) => hashIn(reply, revision)),
+    preload: () => ask('Maintenance/Hash', noFields, () => undefined),
     async memberList({ linearizable }) {
       // etcd 3.4 and older ignore `linearizable` in a member list request, so first perform a linearizable read to
       // bring the member up to date.

@@ -83,6 +83,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       await admin(1).put('one more', 'value');
       await waitForHealthyMember(admin(0));
       await waitForHealthyMember(admin(2));
+      await admin(0).preload();
       const hashes = await Promise.all(members.map((each) => each.admin.hashKV(revision)));
       expect(hashes[0]).toMatchObject({ revision, hash: expect.any(Number) });
       for (const hash of hashes) expect(hash).toEqual(hashes[0]);

@@ -1,5 +1,5 @@
 /** The operations of the `clients` benchmark, in the order in which they run. */
-import { connectEtcd } from '@etcd-agent/etcd';
+import { connectEtcd, hashAt } from '@etcd-agent/etcd';
 import { runProgram, sleep, type TestNode, waitFor } from '../../support/index.js';
 import { eventLines } from '../../worlds/loopback/agent-record.js';
 import { askEtcd, etcdCredentials } from '../../worlds/loopback/etcd-access.js';
@@ -22,6 +22,7 @@ export const operations: Readonly<Record<string, Operation>> = {
     run: async (loaded) => loaded.run('member', 'move-leader', (await loaded.roles()).follower.name),
   },
   renew: { run: (loaded) => loaded.run('certs', 'renew') },
+  'auto-hash': { prepare: evictDatabases, run: awaitComparisons },
   hash: { run: hashAllMembers },
   snapshot: { run: (loaded) => loaded.run('snapshot', 'save', '--verify') },
   'auto-snapshot': {
@@ -32,11 +33,6 @@ export const operations: Readonly<Record<string, Operation>> = {
     },
   },
   restart: { run: (loaded) => loaded.run('restart', '--yes') },
-  // The agents compare hashes 30 s after a member has started.
-  'auto-hash': {
-    prepare: (loaded) => loaded.run('restart', '--yes'),
-    run: (loaded) => until('a hash on every member', () => haveAllHashed(loaded)),
-  },
   apply: { run: (loaded) => loaded.apply({ etcd: { snapshotCount: 50_000 } }) },
   replace: {
     run: async (loaded) => loaded.run('member', 'replace', (await loaded.roles()).leader.name, '--yes'),
@@ -73,17 +69,37 @@ async function hashAllMembers({ cluster }: LoadedCluster): Promise<void> {
   await Promise.all(
     cluster.nodes.map(async ({ clientURL }) => {
       const etcd = await connectEtcd({ endpoint: clientURL, ...credentials, deadlineMs: operationMsMax });
-      await etcd.hashKV('0').finally(() => etcd.close());
+      await hashAt(etcd, (await etcd.status()).revision).finally(() => etcd.close());
     }),
   );
 }
 
-async function haveAllHashed({ cluster }: LoadedCluster): Promise<boolean> {
+/** Drops the pages that etcd has written but never read, as memory pressure would. */
+async function evictDatabases({ cluster }: LoadedCluster): Promise<void> {
+  for (const { dataDir } of cluster.nodes)
+    await runProgram('dd', [`if=${dataDir}/member/snap/db`, 'iflag=nocache', 'count=0']);
+}
+
+/** After a member has started, each agent compares its own member's hash with that member's. */
+async function awaitComparisons(loaded: LoadedCluster): Promise<void> {
+  const { follower } = await loaded.roles();
+  const others = loaded.cluster.nodes.filter((node) => node !== follower);
+  const before = await hashCounts(loaded, others);
+  await loaded.run('restart', follower.name, '--yes');
+  await until('a hash on the other members', async () =>
+    (await hashCounts(loaded, others)).every((count, at) => count > before[at]!),
+  );
+}
+
+async function hashCounts({ cluster }: LoadedCluster, nodes: readonly TestNode[]): Promise<number[]> {
   const { ETCDCTL_CACERT, ETCDCTL_CERT, ETCDCTL_KEY } = await cluster.etcdctlVariables();
   const tls = ['--cacert', ETCDCTL_CACERT!, '--cert', ETCDCTL_CERT!, '--key', ETCDCTL_KEY!];
-  const urls = cluster.nodes.map(({ clientURL }) => `${clientURL}/metrics`);
-  const { stdout } = await runProgram('curl', ['--silent', '--noproxy', '*', ...tls, ...urls]);
-  return stdout.match(/^etcd_mvcc_hash_rev_duration_seconds_count [1-9]/gm)?.length === urls.length;
+  return Promise.all(
+    nodes.map(async ({ clientURL }) => {
+      const { stdout } = await runProgram('curl', ['--silent', ...tls, `${clientURL}/metrics`]);
+      return Number(/^etcd_mvcc_hash_rev_duration_seconds_count (\d+)/m.exec(stdout)?.[1]);
+    }),
+  );
 }
 
 async function areAllDefragmented({ cluster }: LoadedCluster): Promise<boolean> {

@@ -122,6 +122,7 @@ export function simulatedAdmin(world: EtcdWorld, connection: ClientPlace): SimAd
     memberUpdate: (id, peerURLs) => call(service.memberUpdate(id, peerURLs)),
     moveLeader: (to) => call(service.moveLeader(to)),
     hashKV: (revision) => call(service.hashKV(revision)),
+    preload: async () => {},
     lock: async (key, owner, ttlSeconds) => {
       const { lease, taken } = await call(service.lock(key, owner, ttlSeconds));
       if (taken.kind === 'busy') return { kind: 'busy', owner: taken.owner };
