@@ -42,6 +42,10 @@ const procedure = /^## Everything is lost$(.*?)^#/ms.exec(
 const confirmed = ['--yes', '--confirm', 'test'];
 const ecdsa = '{ algo: ecdsa, size: 256 }';
 
+/** After a restore, status is degraded until a snapshot has been uploaded. */
+const untilHealthy = (cluster: TestCluster) =>
+  waitFor('a healthy status', async () => (await cluster.coordinator(['status'])).code === 0, 180_000, 2_000);
+
 const variants = [
   { name: 'new addresses', address: '127.0.0.2', auth: false },
   ...(thorough ? [{ name: 'the same addresses, with authentication', address: undefined, auth: true }] : []),
@@ -188,13 +192,6 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
     test('a snapshot follows a restore and its undo, and until its upload s3:latest is refused', async () => {
       const good = join(safe, 'good.db');
       const verifyLatest = () => old.coordinator(['snapshot', 'verify', 's3:latest', ...keys, '-o', 'json']);
-      const healthy = () =>
-        waitFor(
-          'a healthy status',
-          async () => (await old.coordinator(['status'])).code === 0,
-          180_000,
-          2_000,
-        );
       const latestHas = async (text: string) =>
         (await old.coordinator(['data', 'restore', text, '--from', 's3:latest', ...keys, '--dry-run']))
           .code === 0;
@@ -212,11 +209,11 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       expectEnd(await old.coordinator(['backup', 'verify', ...keys]), 3, 'discarded data', 'snapshot upload');
       expectEnd(await verifyLatest(), 6, 'discarded data', 'snapshot verify s3:2');
       front.fault = 'none';
-      await healthy();
+      await untilHealthy(old);
       expect([await latestHas('intact'), await latestHas('damaged')]).toEqual([true, false]);
 
       await old.must(['restore', 'undo', ...confirmed]);
-      await healthy();
+      await untilHealthy(old);
       expect([await latestHas('intact'), await latestHas('damaged')]).toEqual([false, true]);
     }, 420_000);
 
@@ -291,6 +288,7 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       const restored = await next(0, ...confirmed);
       expect(restored.stderr).toContain('restore the snapshot on each node');
       expect(restored.stderr).not.toMatch(/previous data is kept|restore undo/);
+      await untilHealthy(fresh);
       const { clusterId } = await expectWhole(fresh, restored);
       expect(remaining).toEqual([]);
 
@@ -303,14 +301,8 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       expect(read.stdout.trim(), describeOutcome(read)).toBe('before the loss');
 
       expect(await stateBackups()).toHaveLength(before.length + 1);
-      await waitFor(
-        'a scheduled snapshot of the restored cluster',
-        async () => {
-          const newest = (await listSnapshots(bucket, 'test')).find(({ complete }) => complete)!;
-          return (await readDescription(bucket, 'test', newest.name)).clusterId === clusterId;
-        },
-        120_000,
-      );
+      const newest = (await listSnapshots(bucket, 'test')).find(({ complete }) => complete)!;
+      expect(await readDescription(bucket, 'test', newest.name)).toMatchObject({ clusterId });
       old = fresh;
     });
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { settleInterrupted } from '../../store/audit/audit-log.js';
 import { beginOperation } from '../../store/audit/operation.js';
+import { saveMigration } from '../../store/state/migration-record.js';
 import { bootstrappedTestCluster } from '../../testing/fake-agents.js';
 import { unfinishedChange } from './unfinished-change.js';
 
@@ -30,6 +31,18 @@ test('a repeated run with nothing to do settles it', async () => {
   const state = await killedUpgrade();
   await settleInterrupted(state, 'upgrade');
   expect(await unfinishedChange(state)).toBeUndefined();
+});
+
+test('a migration is unfinished until its keys are compared, even after restore --resume', async () => {
+  const { cluster, record } = await bootstrappedTestCluster();
+  const source = {
+    sourceClusterId: '1',
+    revision: '1',
+    bumpRevision: 0,
+    auth: { enabled: false, users: [] },
+  };
+  await saveMigration(cluster.state, { ...source, operation: record.bootstrapId });
+  expect((await unfinishedChange(cluster.state))?.next).toContain('the same migrate command');
 });
 
 test.each([

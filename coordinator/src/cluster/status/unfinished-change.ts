@@ -3,6 +3,7 @@ import { storedCommand } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import { interruptedChange, runningCommand } from '../../store/audit/audit-log.js';
 import { readRotation } from '../../store/ca/rotation-record.js';
+import { unfinishedMigration } from '../../store/state/migration-record.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import { readClusterRecord } from '../core/open-cluster.js';
@@ -49,6 +50,10 @@ async function interruptedRotation(state: StateDir): Promise<UnfinishedChange | 
 
 async function recordedChange(state: StateDir): Promise<UnfinishedChange | undefined> {
   const [record, killed] = await Promise.all([readClusterRecord(state), interruptedChange(state)]);
+  // `restore --resume` would finish only the restore of a migration, and not the comparison that follows it.
+  const migration = record && (await unfinishedMigration(state, record));
+  if (migration !== undefined || (killed?.action === 'migrate' && record?.underWay === undefined))
+    return { action: 'migrate', ...refusals.migrationUnfinished() };
   if (record?.underWay !== undefined)
     return { action: record.underWay.kind, next: storedCommand(record.underWay.command) };
   if (killed?.resume !== undefined && !notResumedFromLog.test(killed.action))

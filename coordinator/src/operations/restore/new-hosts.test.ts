@@ -1,8 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
+import { Failure } from '../../base/failure.js';
 import { recordFileBefore } from '../../cluster/core/cluster-record.js';
 import { bootstrappedTestCluster } from '../../testing/fake-agents.js';
 import { isOnNewHosts } from './record.js';
+import { type OperationContext, restoreCommand, runOperation } from './run-operation.js';
 
 test('a restore is on new hosts only if the cluster that it replaces has never run', async () => {
   const { cluster, record } = await bootstrappedTestCluster();
@@ -13,3 +15,26 @@ test('a restore is on new hosts only if the cluster that it replaces has never r
   expect(await isOnNewHosts(cluster.state, afterRebuild)).toBe(true);
   expect(await isOnNewHosts(cluster.state, randomUUID())).toBe(false);
 });
+
+test.each([true, false])(
+  'a failed restore suggests an undo unless it follows a rebuild (%s)',
+  async (isRebuilt) => {
+    const { cluster, record } = await bootstrappedTestCluster();
+    const id = randomUUID();
+    await cluster.state.writeJson(
+      isRebuilt ? { ...record, completedAt: undefined } : record,
+      recordFileBefore(id),
+    );
+    const failure = new Failure({ exit: 'unreachable', what: 'down' });
+    const failures = cluster.nodeAddresses.map((nodeAddress) => ({ nodeAddress, failure }));
+    const nodes = cluster.nodeAddresses.map(({ name }) => name);
+    const snapshot = { sha256: '0'.repeat(64), bytes: 1, bumpRevision: 0 };
+    const context = { cluster, reached: { links: [], failures } } as unknown as OperationContext;
+    const underWay = { kind: 'restore', id, command: restoreCommand, nodes, snapshot } as const;
+    const { parts } = (await runOperation(context, { ...record, underWay }).catch(
+      (error: unknown) => error,
+    )) as Failure;
+    expect(parts.next).toContain('restore --resume');
+    expect(parts.next?.includes('restore undo')).toBe(!isRebuilt);
+  },
+);

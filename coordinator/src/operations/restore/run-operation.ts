@@ -25,7 +25,7 @@ import type { Operation } from '../../store/audit/operation.js';
 import type { ClusterRecord, EtcdPrograms } from '../../store/state/records.js';
 import { checkMembers } from './check-members.js';
 import { distributeLatestSnapshot } from './quarantine-snapshot.js';
-import { withOperationCleared } from './record.js';
+import { isOnNewHosts, withOperationCleared } from './record.js';
 
 /** The command to resume an interrupted operation. Stored in the cluster record for use in error messages. */
 export const restoreCommand = 'coordinator restore --resume';
@@ -95,7 +95,8 @@ export async function runOperation(
   let record = begun;
   const operation = record.underWay!;
   const { cluster, reached, progress, audited, timeoutMs } = context;
-  const links = linksTo(reached, operation.nodes, record);
+  const canUndo = canUndoOperation(operation, record) && !(await isOnNewHosts(cluster.state, operation.id));
+  const links = linksTo(reached, operation.nodes, record, canUndo);
   const absent = operation.nodes.length - links.length;
   const unhealthyMax = context.isResumed === true ? dispensableNodes(record) - absent : 0;
   const phase = <T>(title: string, run: Parameters<typeof progress.phase<T>>[1]) =>
@@ -105,7 +106,7 @@ export async function runOperation(
   const id = { operation: operation.id };
   const goingOn = <T>(step: Promise<T>) =>
     step.catch((error: unknown) => {
-      throw withCommand(error, record);
+      throw withCommand(error, record, canUndo);
     });
 
   const announce = async (next: ClusterRecord) => {
@@ -200,11 +201,12 @@ function linksTo(
   { links, failures }: Reached,
   nodes: readonly string[],
   record: ClusterRecord,
+  canUndo: boolean,
 ): readonly NodeLink[] {
   const missing = failures.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
   const unreachable = missing.map(({ nodeAddress }) => nodeAddress.name);
   if (missing.length > dispensableNodes(record))
-    throw withCommand(combineNodeFailures(missing), record, unreachable);
+    throw withCommand(combineNodeFailures(missing), record, canUndo, unreachable);
   return links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
 }
 
@@ -227,14 +229,15 @@ export function isUndoing({ underWay, undoes }: Pick<ClusterRecord, 'underWay' |
 /** Extends a Failure with advice on how to resume or undo the unfinished operation. */
 function withCommand(
   error: unknown,
-  { underWay, undoes }: ClusterRecord,
+  { underWay }: ClusterRecord,
+  canTakeBack: boolean,
   unreachable: readonly string[] = [],
 ): unknown {
   if (!(error instanceof Failure) || underWay === undefined) return error;
   const { next, ...parts } = error.parts;
   const goOn = refusals.restoreStopped({
     command: underWay.command,
-    canTakeBack: canUndoOperation(underWay, { undoes }),
+    canTakeBack,
     undoWithout: underWay.kind === 'undo' ? unreachable : [],
   });
   return new Failure(
