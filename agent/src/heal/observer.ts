@@ -244,9 +244,13 @@ export class Observer {
     const version = ownObservation(spec, observation)?.status?.version;
     if (own.kind === 'answers' && own.clusterId === spec.cluster.clusterId && version !== undefined)
       await this.version.note(version, spec).catch(() => {});
+    // A restore can finish without this node. Its member is then listed, but has neither data nor a first start to come.
+    const isRestored = (spec.cluster.previous ?? []).length > 0;
     const isListed =
       cluster.kind === 'known' &&
-      cluster.members.some(({ id, clientURLs }) => id === me.memberId && clientURLs.length > 0);
+      cluster.members.some(
+        ({ id, clientURLs }) => id === me.memberId && (clientURLs.length > 0 || isRestored),
+      );
     const wallMs = this.host.clock.now().getTime();
     const { pause } = memory;
     const observed = {
