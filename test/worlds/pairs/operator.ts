@@ -75,7 +75,9 @@ export class Operator {
       if (isReached && (phase.exhaustsAdvice !== true || status.code === 0)) return needed;
       if (this.switchesState(status)) continue;
       const ofStatus = await this.commandsOf(status, phase);
-      const command = [...advised, ...ofStatus].find((each) => !attempts.has(each));
+      const untried = [...advised, ...ofStatus].filter((each) => !attempts.has(each));
+      // Removing a lost host meets the precondition of the other advice.
+      const command = untried.find((each) => each.startsWith('member remove')) ?? untried[0];
       if (command === undefined) {
         const repeated = ofStatus.find((each) => !attempts.get(each)!.isDeferred);
         if (repeated === undefined && isReached) return needed;
@@ -89,6 +91,9 @@ export class Operator {
       const outcome = await this.run(command, this.flagsOf(command));
       const isDeferred =
         outcome.code !== 0 && adviceLines(outcome.stderr).some((line) => precondition.test(line));
+      // A command that succeeded may have met the precondition of another.
+      for (const [each, attempt] of attempts)
+        if (outcome.code === 0 && attempt.isDeferred) attempts.delete(each);
       attempts.set(command, { atMs: performance.now(), isDeferred });
       advised = await this.commandsOf(outcome, phase);
     }
