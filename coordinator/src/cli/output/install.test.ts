@@ -6,7 +6,7 @@ import { installView } from './install.js';
 test.each([
   ['etcd.active inactive', / bootstrap$/],
   ['etcd.active active', / adopt take\b/],
-  ['etcd.process 1', / adopt take\b/],
+  ['etcd.running 1', / adopt take\b/],
 ])('after install on a host with %s, the last hint is %s', (line, hint) => {
   const reading = parseProbe(`probe begin 1\nprobe ${line}\nprobe end 1\n`);
   if (reading.kind !== 'probe') throw new Error(reading.why);

@@ -30,7 +30,7 @@ export const probeScript = `probe_host() {
     say unit.enabled "$(systemctl is-enabled etcd-agent.service 2>/dev/null)"
     say etcd.active "$(systemctl is-active etcd.service 2>/dev/null)"
   fi
-  if grep -qsxE 'etcd(-v?[0-9][0-9.]*)?' /proc/[0-9]*/comm; then say etcd.process 1; fi
+  if grep -qsxE 'etcd(-v?[0-9][0-9.]*)?' /proc/[0-9]*/comm; then say etcd.running 1; fi
   if [ ! -e /usr/bin/etcd ] && [ ! -e /usr/local/lib/etcd-agent ] && [ ! -e /etc/etcd-agent ]; then say etcd.missing 1; fi
   say user "$(id -un)"
   as_root=none

@@ -79,7 +79,7 @@ export function parseProbe(stdout: string): ProbeReading {
         enabled: value('unit.enabled') === 'enabled',
       },
       status: agentStatus(value('status'), value('status.failed')),
-      ...((value('etcd.active') === 'active' || values.has('etcd.process')) && { runsEtcd: true }),
+      ...((value('etcd.active') === 'active' || values.has('etcd.running')) && { runsEtcd: true }),
     },
   };
 }
