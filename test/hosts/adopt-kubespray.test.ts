@@ -57,8 +57,8 @@ function adoptKubespray(lab: Lab): void {
 
   test('the certificates are hardened one setting at a time', async () => {
     await adoption.harden('pki.adopted.keepCertificates');
-    expect(await adoption.hardeningLeft()).toEqual(['caKeyOnHost', 'pki.adopted.trustPeerCa']);
+    expect(await adoption.hardeningLeft()).toEqual(['caKeyOnHost', 'pki.adopted.trustPeerCa', 'v2Api']);
     await adoption.harden('pki.adopted');
-    await scenario.deleteCaKeys(adoption, '/etc/ssl/etcd/ssl/ca-key.pem');
+    await scenario.deleteCaKeys(adoption, '/etc/ssl/etcd/ssl/ca-key.pem', ['v2Api']);
   });
 }

@@ -66,6 +66,7 @@ function adoptRunbook(lab: Lab): void {
       'pki.adopted.keepCertificates',
       'pki.adopted.trustPeerCa',
       'sharedKey',
+      'v2Api',
     ]);
     for (const host of lab.hosts) expect(await plaintextPut(host)).toMatchObject({ code: 0 });
     expect(await acceptedAsPeer(lab, adoption.cluster.admin)).toEqual([true, true, true]);
@@ -74,7 +75,7 @@ function adoptRunbook(lab: Lab): void {
     const keys = lab.hosts.map((host) => readFileSync(host.path('/etc/etcd/etcd-key.pem'), 'utf8'));
     expect(new Set([...keys, readFileSync(adoption.cluster.admin.tls!.key, 'utf8')]).size).toBe(4);
     expect((await plaintextPut(second)).code).not.toBe(0);
-    await scenario.deleteCaKeys(adoption, '/etc/etcd/etcd-root-ca-key.pem');
+    await scenario.deleteCaKeys(adoption, '/etc/etcd/etcd-root-ca-key.pem', ['v2Api']);
   });
 
   thoroughTest('etcd is upgraded from the distribution to a release archive', async () => {

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { askedOr, expectEnd, mountSmall, type SmallDisk, type TestNode, waitFor } from '../support/index.js';
 import { thoroughTest } from '../support/thorough.js';
 import { eventLines, repairsOf } from '../worlds/loopback/agent-record.js';
-import type { EtcdCredentials } from '../worlds/loopback/etcd-access.js';
+import { askV2, type EtcdCredentials } from '../worlds/loopback/etcd-access.js';
 import { powerOff, wipe } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { Writer } from '../worlds/loopback/writer.js';
@@ -17,13 +17,18 @@ let writer: Writer;
 /** The connection options, with the credentials copied from a host. */
 let connection: string[];
 
+const version = askedOr('3.5.30');
+const hasV2 = version < '3.6';
+
 const path = (...names: string[]) => join(world.cluster.dir, ...names);
 
 beforeAll(async () => {
   world = await HealingWorld.start({
-    version: askedOr('3.5.30'),
+    version,
     arrange(cluster) {
       let text = `${readFileSync(cluster.topologyFile, 'utf8')}snapshots: { every: 7h }\n`;
+      const options = `initial-election-tick-advance: false${hasV2 ? ', enable-v2: true' : ''}`;
+      text = text.replace('etcd: {', `$& options: { ${options} },`);
       // Only root can mount a WAL disk.
       if (process.getuid?.() === 0) {
         const { dir, dataDir } = cluster.node('etcd1');
@@ -38,6 +43,7 @@ beforeAll(async () => {
   await cluster.must(['certs', 'revoke', 'revoked', '--yes']);
   for (const words of ['user add app --no-password', 'role add root', 'user grant-role app root'])
     expectEnd(await cluster.etcdctl(words.split(' ')), 0);
+  if (hasV2) expect(await askV2(cluster, cluster.nodes[0]!, 'PUT', 'flannel')).toBe(201);
   await cluster.must(['auth', 'enable', '--yes']);
   writer = await Writer.start(cluster, 'app/', cluster.nodes, credentialsOf('app'));
   renameSync(cluster.stateDir, path('lost'));
@@ -155,7 +161,17 @@ test('take and finish keep the members, their settings and the revocations, and 
   expect(await Promise.all(nodes.map(kept))).toEqual(before);
   const status = JSON.parse((await cluster.must(['status', '-o', 'json'])).stdout);
   expect(status.rewrittenFiles).toEqual([]);
+  expect(nodes[0]!.confValue('ETCD_INITIAL_ELECTION_TICK_ADVANCE')).toBe('false');
+  const hardening = async () =>
+    JSON.parse((await cluster.must(['status', '-o', 'json'])).stdout).hardening.map(
+      ({ id }: { id: string }) => id,
+    );
   expect(status.hardening).not.toEqual([]);
+  if (hasV2) {
+    expect((await hardening()).slice(-2)).toEqual(['v2Keys', 'v2Api']);
+    expect(await askV2(cluster, nodes[0]!, 'DELETE', 'flannel')).toBe(200);
+    expect(await hardening()).not.toContain('v2Keys');
+  }
 
   const node = cluster.node('etcd1');
   await wipe(node, 'killed');

@@ -1,9 +1,11 @@
-/** Remembers where adoption found CA keys on this host, so that `status` can report them until they are deleted. */
+/** Remembers where adoption found CA keys on this host, so that `status` can report them while etcd trusts them. */
 import { join } from 'node:path';
+import { readCertificate, splitCertificates } from '@etcd-agent/pki';
 import * as z from 'zod';
 import type { AgentHost } from '../host/agent-host.js';
 import { optionalText } from '../host/optional-text.js';
 import { keyOf, nearbyFiles } from '../inspect/tls-files.js';
+import { readCertificateFile } from './stored-pems.js';
 
 const recordSchema = z.object({ authorities: z.array(z.string()), paths: z.array(z.string()) });
 type CaKeyRecord = z.infer<typeof recordSchema>;
@@ -23,9 +25,20 @@ export async function caKeyFiles(host: AgentHost): Promise<string[]> {
   const text = await optionalText(host.files, recordPath(host));
   if (text === undefined) return [];
   const { authorities, paths } = recordSchema.parse(JSON.parse(text));
+  if (await areRotatedOut(host, authorities)) return [];
   const found: string[] = [];
   const backups = paths.map((path) => join(host.paths.stateDir, 'adoption', 'files', path));
   for (const path of new Set([...paths, ...backups, ...(await nearbyFiles(host.files, paths))]))
     if ((await keyOf(host.files, path, authorities)) !== undefined) found.push(path);
   return found;
+}
+
+/** After a CA rotation, the keys give no access to etcd. They may have to stay on the host for other software. */
+async function areRotatedOut(host: AgentHost, authorities: readonly string[]): Promise<boolean> {
+  const etcdCa = await readCertificateFile(host, 'etcd-root-ca.pem');
+  const peerCa = await readCertificateFile(host, 'peer-ca.pem');
+  if (etcdCa === undefined || peerCa === undefined) return false;
+  const publicKey = (pem: string) => readCertificate(pem).publicKeySha256;
+  const trusted = [etcdCa, peerCa].flatMap(splitCertificates).map(publicKey);
+  return !authorities.some((pem) => trusted.includes(publicKey(pem)));
 }

@@ -1,8 +1,7 @@
 /** Works out which options are in effect for an etcd, following etcd's precedence. This module does no I/O. */
-import { variableOf } from '@etcd-agent/etcd';
+import { knownOptions, variableOf } from '@etcd-agent/etcd';
 import type { RunningEtcd } from '@etcd-agent/protocol';
 import { readLenientYaml } from '@etcd-agent/strict-yaml';
-import { knownOptions } from './known-options.js';
 
 /** Option values, keyed by environment variable name. */
 export type Options = ReadonlyMap<string, string>;

@@ -68,6 +68,7 @@ export {
   prefixRange,
 } from './key-range.js';
 export { keyText, utf8 } from './key-text.js';
+export { knownOptions } from './known-options.js';
 export {
   type LargestPrefixes,
   largestPrefixes,

@@ -104,14 +104,19 @@ export function repairsWipedMember(adoption: Adoption, host: Host): void {
   });
 }
 
-/** Deletes the files that `status` reports, which must be the last thing to harden. */
-export async function deleteCaKeys(adoption: Adoption, path: string): Promise<void> {
+/** Deletes the files that `status` reports. Only the items in `remaining` may be left to harden. */
+export async function deleteCaKeys(
+  adoption: Adoption,
+  path: string,
+  remaining: string[] = [],
+): Promise<void> {
   const { hardening } = await adoption.healthy();
   expect(hardening).toMatchObject([
-    { id: 'caKeyOnHost', next: expect.arrayContaining([expect.stringContaining(path)]) },
+    { id: 'caKeyOnHost', what: expect.stringContaining(path) },
+    ...remaining.map((id) => ({ id })),
   ]);
   await onAll(adoption.lab, (host) => host.must('rm', '-f', path));
-  expect(await adoption.hardeningLeft()).toEqual([]);
+  expect(await adoption.hardeningLeft()).toEqual(remaining);
 }
 
 export async function expectUntaken(adoption: Adoption): Promise<void> {

@@ -47,7 +47,7 @@ const sample: UnionToIntersection<RowFacts> = {
   subcommand: 'explain',
   fixes: ['Finish the upgrade.'],
   setting: 'pki.adopted.trustPeerCa',
-  keyFiles: [{ node: 'etcd1', paths: ['/etc/etcd/ssl/ca-key.pem'] }],
+  isOnByDefault: true,
   operation: 'op-1',
   nodes: ['etcd0', 'etcd1'],
   node: 'etcd1',

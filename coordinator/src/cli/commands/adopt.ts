@@ -41,7 +41,7 @@ export async function adoptTake(
   await checkTopologyFile(file, cluster);
   const change = takeChange(context, {
     ...{ node, dryRun, yes, allowDowntime, topologyFile: file, directory: process.cwd() },
-    drop: (options.drop ?? '').split(',').map((name) => name.trim()),
+    drop: options.drop?.match(/[^,\s]+/g) ?? [],
     connection: await connectionTo(cluster, options),
   });
   const outcome = await runChange(context, change, {

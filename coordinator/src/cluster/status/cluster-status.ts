@@ -153,6 +153,7 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
           adopted: agents.adopted,
           certificates: agents.hashed,
           caKeyFiles: agents.caKeyFiles ?? [],
+          v2: facts.v2,
         }),
     rotation: facts.rotation,
     authDrift: facts.authDrift,

@@ -37,6 +37,7 @@ import type { HashedCertificate } from './trust.js';
 import type { UnfinishedChange } from './unfinished-change.js';
 import { unfinishedChange } from './unfinished-change.js';
 import type { AgentUploads, UploadFacts } from './uploaded-snapshots.js';
+import { v2Usage } from './v2-usage.js';
 import {
   type AgentWebhook,
   agentWebhook,
@@ -72,6 +73,7 @@ export interface StatusFacts {
   readonly stale: { readonly generation: number; readonly agentGeneration: number } | undefined;
   readonly unfinished: UnfinishedChange | undefined;
   readonly authDrift?: AuthDrift | undefined;
+  readonly v2?: HardeningFacts['v2'];
   /** Undefined if scheduled snapshots cannot be overdue. */
   readonly scheduleHistory: ScheduleHistory | undefined;
   readonly uploads?: UploadFacts | undefined;
@@ -113,6 +115,7 @@ export async function gatherStatus(cluster: Cluster): Promise<StatusFacts> {
     scheduleHistory: await recent(`schedule ${agents.views.map(({ node }) => node).join()}`, () =>
       scheduleHistory(cluster, record, agents.views),
     ),
+    v2: agents.adopted && (await recent('v2', () => v2Usage(cluster, observed))),
     uploads: await uploadFacts(cluster, record, agents.uploads ?? []),
     webhook: record && (await webhookDeliveries(cluster, wanted, agents.webhooks ?? [])),
     at: new Date(),

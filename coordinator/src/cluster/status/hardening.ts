@@ -22,6 +22,8 @@ export interface HardeningFacts {
   /** The certificates that the reachable nodes have installed. */
   readonly certificates: readonly HashedCertificate[];
   readonly caKeyFiles: readonly { readonly node: string; readonly paths: readonly string[] }[];
+  /** Set if the cluster serves the v2 API. `hasKeys` is null if the keys could not be read. */
+  readonly v2?: { readonly isOnByDefault: boolean; readonly hasKeys: boolean | null } | undefined;
 }
 
 export function hardeningItems(facts: HardeningFacts): HardeningItem[] {
@@ -31,6 +33,7 @@ export function hardeningItems(facts: HardeningFacts): HardeningItem[] {
     ...sharedKeys(facts),
     ...caKeys(facts),
     ...plaintextURLs(facts),
+    ...v2Api(facts),
   ];
 }
 
@@ -106,7 +109,7 @@ function caKeys({ caKeyFiles }: HardeningFacts): HardeningItem[] {
       id: 'caKeyOnHost',
       nodes: hosts.map(({ node }) => node),
       what: `a CA key is stored on the host: ${paths.join(', ')}`,
-      next: refusals.caKeysOnHosts({ keyFiles: hosts }).next.split('\n'),
+      next: refusals.caKeysOnHosts().next.split('\n'),
     },
   ];
 }
@@ -134,6 +137,23 @@ function plaintextURLs({ cluster: { nodeAddresses } }: HardeningFacts): Hardenin
       clientFiles,
     ),
   ].filter(({ nodes }) => nodes.length > 0);
+}
+
+function v2Api({ v2 }: HardeningFacts): HardeningItem[] {
+  if (v2 === undefined) return [];
+  const keys = {
+    id: 'v2Keys',
+    nodes: [],
+    what: `the cluster ${v2.hasKeys ? 'has' : 'may have'} v2 keys, which snapshots omit and which block an upgrade to etcd 3.6`,
+    next: [refusals.v2KeysRemain().next],
+  };
+  const api = {
+    id: 'v2Api',
+    nodes: [],
+    what: 'etcd serves the v2 API, which authentication does not cover',
+    next: [refusals.turnOffV2(v2).next],
+  };
+  return v2.hasKeys === false ? [api] : [keys, api];
 }
 
 /** Formats the list for `status`. */

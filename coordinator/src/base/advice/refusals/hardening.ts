@@ -1,6 +1,5 @@
 /** Advice for the certificates of adopted clusters and for hardening. */
 import { coordinator, sameCommand } from '../coordinator.js';
-import { shellWord } from '../shell-word.js';
 
 const newClientFiles = () =>
   `${coordinator()} certs client NAME --out DIR   # for each application; deploy the files, whose ca.pem has both CAs`;
@@ -23,17 +22,22 @@ export const hardeningRefusals = {
   hardenAlone: () => ({
     next: `apply the pki.adopted change separately: ${coordinator()} apply -f FILE`,
   }),
-  caKeysOnHosts: ({
-    keyFiles,
-  }: {
-    readonly keyFiles: readonly { readonly node: string; readonly paths: readonly string[] }[];
-  }) => ({
+  // The agents cannot determine whether another program reads a key, so this advice must not remove the file.
+  caKeysOnHosts: () => ({
     next: [
-      `${coordinator()} state export FILE   # also keep a copy of any CA key that you still use elsewhere`,
-      ...keyFiles.map(({ node, paths }) => `on ${node}: sudo rm -- ${paths.map(shellWord).join(' ')}`),
-      `${coordinator()} certs rotate-ca   # after the other steps, because the key may have been copied`,
+      'leave the key in place if other software, such as kube-controller-manager or kubeadm, signs with it',
+      `${coordinator()} certs rotate-ca   # after the other steps; etcd then no longer trusts the key`,
     ].join('\n'),
   }),
+  v2KeysRemain: () => ({
+    next: 'move the applications to the v3 API, then delete their v2 keys while the v2 API is still enabled',
+  }),
+  turnOffV2: ({ isOnByDefault }: { readonly isOnByDefault: boolean }) => ({
+    next: isOnByDefault
+      ? `set enable-v2: false in etcd.options, then: ${coordinator()} apply -f FILE`
+      : removeSetting('etcd.options.enable-v2'),
+  }),
+  unknownDrop: () => ({ next: 'run adopt take without --drop to list the options that cannot be kept' }),
   useAdoptedTopology: () => ({
     next: [
       `edit and apply the file that adopt take wrote, or write it again: ${coordinator()} topology > cluster.adopted.yaml`,

@@ -84,7 +84,8 @@ export function divergenceText({ text }: EtcdVersion): string {
   return `with authentication enabled, a member running etcd ${text} becomes inconsistent after receiving a snapshot`;
 }
 
-function servesV2(version: EtcdVersion, option: string | undefined): boolean {
+/** `option` is the value of `enable-v2`. */
+export function servesV2(version: EtcdVersion, option: string | undefined): boolean {
   const { v2Api } = featuresOf(version);
   return option === undefined ? v2Api === 'onByDefault' : v2Api !== 'removed' && /^[t1]/i.test(option);
 }

@@ -147,9 +147,15 @@ describe('refusals', () => {
     ]);
   });
 
-  test('the v2 API and JWT are kept as options', () => {
+  test('a misspelled option in --drop is a usage error', () => {
+    expect(() => plan(base, { drop: ['client-crl-flie'] })).toThrow(/does not have: client-crl-flie/);
+    expect(plan(base, { drop: ['--cors', 'ETCD_LISTEN_CLIENT_URLS'] }).nodes).toHaveLength(3);
+  });
+
+  test('the v2 API, JWT and the election tick advance are kept as options', () => {
     const settings = {
       ETCD_ENABLE_V2: 'true',
+      ETCD_INITIAL_ELECTION_TICK_ADVANCE: 'false',
       ETCD_AUTH_TOKEN: 'jwt,pub-key=/a,priv-key=/b,sign-method=RS256',
     };
     expect(plan(factsOf({ ...layouts.debian, settings })).topology.etcd.options).toEqual(settings);

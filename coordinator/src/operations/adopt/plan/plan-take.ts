@@ -5,7 +5,13 @@ import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import type { TopologyFile } from '../../../store/topology/schema.js';
 import { lostSettings } from './lost-settings.js';
 import { withChosenSettings } from './previous-specs.js';
-import { type FoundMember, type Problem, refuseDowntime, refuseProblems } from './refuse-take.js';
+import {
+  type FoundMember,
+  type Problem,
+  refuseDowntime,
+  refuseProblems,
+  refuseUnknownOptions,
+} from './refuse-take.js';
 
 export interface TakeRequest {
   /** Defaults to all nodes that are not taken yet. */
@@ -40,6 +46,7 @@ export function planTake(
   request: TakeRequest,
   { topology, members, version, taken, checks, v2Keys }: TakeFacts,
 ): TakePlan {
+  refuseUnknownOptions(request.drop, members);
   const remaining = nodeAddressesOf(topology).filter(({ name }) => !taken.includes(name));
   const nodes = remaining.map(({ name }) => name).filter((name) => (request.node ?? name) === name);
   const problems: Problem[] = [];

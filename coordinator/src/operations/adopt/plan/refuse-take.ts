@@ -1,5 +1,5 @@
 /** Decides whether an existing cluster can be taken over. All problems are reported together. */
-import { checkVersionSupport, parseEtcdVersion } from '@etcd-agent/etcd';
+import { checkVersionSupport, knownOptions, parseEtcdVersion, variableOf } from '@etcd-agent/etcd';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import type { Finding } from '../../inspect/plan/catalog.js';
@@ -111,6 +111,18 @@ export function refuseProblems(problems: readonly Problem[]): void {
     what: 'this cluster cannot be adopted as it is',
     where: problems.map(({ node, why }) => (node === null ? why : `${node}: ${why}`)),
     ...refusals.notAdoptable({ fixes: [...new Set(problems.map(({ fix }) => fix))] }),
+  });
+}
+
+/** An etcd option that no member sets is accepted, because the members that set it may already be taken. */
+export function refuseUnknownOptions(drop: readonly string[], members: readonly FoundMember[]): void {
+  const used = members.flatMap(({ etcd }) => etcd.settings.map(({ name }) => name));
+  const unknown = drop.filter((name) => ![...knownOptions, ...used].includes(variableOf(name)));
+  if (unknown.length === 0) return;
+  throw new Failure({
+    exit: 'usage',
+    what: `--drop names options that etcd does not have: ${unknown.join(', ')}`,
+    ...refusals.unknownDrop(),
   });
 }
 

@@ -199,7 +199,7 @@ const catalog = {
   caKeyOnHost: [
     'critical',
     'Anyone who reads this file can issue certificates that the cluster trusts.',
-    'Store the key securely elsewhere, then delete it from the host.',
+    'Give etcd a CA of its own whose key is not on the hosts. Other software, such as kube-controller-manager, may still need this file.',
   ],
   keyWorldReadable: [
     'critical',
