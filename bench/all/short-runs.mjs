@@ -61,6 +61,12 @@ export const shortRuns = {
       beside('restore, start to exit', oursMs, floorMs),
     ],
   },
+  defrag: {
+    args: ['--keys', '100000'],
+    rows: ({ oursMs, floorMs, ratio, ratioMax }) => [
+      beside('defrag', { median: oursMs }, { median: floorMs }, { median: ratio }, `≤ ${ratioMax}`),
+    ],
+  },
   heal: {
     args: ['--wiped-follower', '--killed', '--rounds', '2'],
     rows: ({ faults }) =>
