@@ -23,6 +23,7 @@ import {
   usualVersion,
   waitFor,
 } from '../support/index.js';
+import { kill } from '../support/process-table.js';
 import type { TestNode } from '../support/test-node.js';
 import { etcdCredentials, raiseAlarm } from '../worlds/loopback/etcd-access.js';
 import { StreamClient } from '../worlds/loopback/stream-client.js';
@@ -179,6 +180,8 @@ describe(`etcd ${usualVersion}`, () => {
     process.kill(first.command.pid!, 'SIGKILL');
     await first.command.ended;
     expect((await cluster.coordinator(['explain', node.name])).stdout).toContain('database is defragmented');
+    const status = await cluster.coordinator(['status']);
+    expect(status.stdout + status.stderr).not.toMatch(/manually|recover/);
     first.release();
     await expectIntact();
 
@@ -199,6 +202,17 @@ describe(`etcd ${usualVersion}`, () => {
     await third.command.ended;
     await cluster.must(['heal', 'resume']);
     expect(statSync(databaseOf(node)).ino).toBe(ino);
+  });
+
+  test('if another member fails meanwhile, the copy is cancelled and the quorum returns', async () => {
+    const { command, release } = await holdDefrag(cluster.node('etcd1'));
+    const pid = cluster.node('etcd2').etcdPid()!;
+    kill(pid, 'SIGSTOP');
+    expectEnd(await command.ended, 1, 'lost their quorum');
+    release();
+    await admins[1]!.put('/after', '');
+    kill(pid, 'SIGCONT');
+    await expectIntact();
   });
 
   test('if the tool fails, the member is restarted, and the next attempt is online', async () => {

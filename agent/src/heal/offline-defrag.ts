@@ -23,6 +23,8 @@ import { asStoppedForDefrag, restartObstacle } from './plan/offline-defrag.js';
 /** How long a started member may take to catch up, in addition to the time for loading its database. */
 const catchUpMsMax = 120_000;
 const againMs = 50;
+/** The copy is cancelled once the other members have had no quorum for this long, which outlasts a leader election. */
+const noQuorumMsMax = 3_000;
 /** After a failure, the member is defragmented online for this long, so that a broken tool cannot keep the database full. */
 const onlineAfterFailureMs = 60 * 60_000;
 
@@ -51,6 +53,9 @@ export class OfflineDefrag {
   private failure: { readonly message: string; readonly atMs: number } | undefined;
   private running: Promise<unknown> = Promise.resolve();
   private readonly closing = new AbortController();
+  /** Cancels the current copy. */
+  private copying = new AbortController();
+  private noQuorumSinceMs: number | undefined;
 
   constructor(
     private readonly host: AgentHost,
@@ -84,6 +89,8 @@ export class OfflineDefrag {
    */
   async begin(job: Job): Promise<{ readonly done: Promise<number> }> {
     this.phase = 'stopped';
+    this.copying = new AbortController();
+    this.noQuorumSinceMs = undefined;
     this.parts.maintenance.isOffline = true;
     const stopped = this.stop(job);
     const done = this.finish(job, stopped).finally(() => {
@@ -105,6 +112,7 @@ export class OfflineDefrag {
     const owesStart = await this.owesStart;
     const seen = await observe();
     const { observed } = seen;
+    if (this.isStopped) this.followQuorum(observed);
     if (before === 'stopped' || this.running !== running)
       return { ...seen, observed: asStoppedForDefrag(observed) };
     if (!owesStart) return seen;
@@ -116,8 +124,18 @@ export class OfflineDefrag {
 
   /** Cancels the tool and starts etcd, because the member must not stay down while its agent is stopped. */
   async close(): Promise<void> {
-    this.closing.abort();
+    this.closing.abort(new Error('the agent is shutting down'));
+    this.copying.abort(this.closing.signal.reason);
     await this.running;
+  }
+
+  /** If another member fails meanwhile, the cluster needs this one back. */
+  private followQuorum({ cluster }: ObservedState): void {
+    const nowMs = this.host.clock.monotonicMs();
+    const hasQuorum = cluster.kind === 'known' || (cluster.reading ?? 0) > 0;
+    this.noQuorumSinceMs = hasQuorum ? undefined : (this.noQuorumSinceMs ?? nowMs);
+    if (nowMs - (this.noQuorumSinceMs ?? nowMs) >= noQuorumMsMax)
+      this.copying.abort(new Error('cancelled, because the other members lost their quorum'));
   }
 
   private async findInterrupted(dataDir: string): Promise<boolean> {
@@ -153,7 +171,7 @@ export class OfflineDefrag {
     const { database } = this.host;
     const { dataDir } = job.spec.etcd;
     const pid = await stopped;
-    const limits = { timeoutMs: defragMsMax(job), signal: this.closing.signal };
+    const limits = { timeoutMs: defragMsMax(job), signal: this.copying.signal };
     const copied = database.defragment(job.tool, dataDir, limits);
     await copied.catch(() => {});
     const { installed } = await this.parts.mutex.run(async () => {
@@ -173,6 +191,7 @@ export class OfflineDefrag {
       if (await this.isEtcdUp()) throw new Error('etcd was started during the defragmentation');
       return await replace();
     } catch (error) {
+      this.copying.signal.throwIfAborted();
       return this.fail(error);
     }
   }

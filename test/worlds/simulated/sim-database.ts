@@ -37,8 +37,7 @@ export function simDatabase({ disk, process, clock, defragmentMs, onStep }: Part
       const original = await withData(dataDir, (data) => data);
       onStep('copyBegins');
       const ms = defragmentMs();
-      await clock.sleep(Math.min(ms, timeoutMs), signal);
-      onStep('copyEnds');
+      await clock.sleep(Math.min(ms, timeoutMs), signal).finally(() => onStep('copyEnds'));
       if (ms > timeoutMs) throw new Error('etcdutl timed out');
       return async () => {
         if ((await withData(dataDir, (data) => data)) !== original) throw new Error('the database changed');

@@ -42,10 +42,7 @@ export function healingMetrics(facts: MetricFacts): Metrics {
       'Whether etcd needs a restart to load changed settings, CAs or a new binary.',
       restart && (restart.settings.length > 0 || restart.trust || restart.program),
     ],
-    defragmenting: [
-      'Whether the agent is defragmenting the local member automatically.',
-      facts.isDefragmenting,
-    ],
+    defragmenting: ['Whether the agent is defragmenting the local member.', facts.isDefragmenting],
     planned_change_in_progress: [
       'Whether a coordinator command or an automatic defragmentation is interrupting members on purpose.',
       facts.isChangePlanned || facts.isDefragmenting,

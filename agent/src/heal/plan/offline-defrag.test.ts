@@ -1,0 +1,51 @@
+import { expect, it } from 'vitest';
+import type { ObservedState } from './observed-state.js';
+import { asStoppedForDefrag, quorumObstacle, restartObstacle } from './offline-defrag.js';
+import { planHeal } from './plan-heal.js';
+import { cluster, id, observed, peer, silent } from './testdata/observed-states.js';
+
+const five = [0, 1, 2, 3, 4];
+
+it.each<[string, Partial<ObservedState>]>([
+  ['three healthy voters', {}],
+  [
+    'five voters, one of which is dead',
+    { cluster: cluster(five, [0, 1, 2, 3]), peers: [peer(0), peer(1), peer(3), silent(4)] },
+  ],
+])('a member may be stopped with %s', (_, change) => {
+  expect(quorumObstacle(observed(change))).toBeUndefined();
+});
+
+it.each<[string, Partial<ObservedState>, RegExp]>([
+  ['there are two voters', { cluster: cluster([0, 2], [0, 2]) }, /at least three voters/],
+  ['another voter is down', { cluster: cluster([0, 1, 2], [0, 2]) }, /1 of 3 voters healthy/],
+  ['an agent is silent', { peers: [peer(0), silent(1)] }, /agent on etcd1/],
+  ['an agent has not polled yet', { peers: [peer(0), peer(1, { bootstrapId: null })] }, /agent on etcd1/],
+  ['a repair is about to begin', { peers: [peer(0), peer(1, { intent: 'rejoin' })] }, /about to be stopped/],
+  ['a peer defragments', { peers: [peer(0, { maintenance: 'defragmenting' }), peer(1)] }, /about to be/],
+  ['it leads', { cluster: cluster([0, 1, 2], [0, 1, 2], { leader: id(2) }) }, /leader/],
+])('a member is not stopped if %s', (_, change, reason) => {
+  expect(quorumObstacle(observed(change))).toMatch(reason);
+});
+
+it('a member is not stopped if it would start with other settings or could not start', () => {
+  const { me } = observed();
+  expect(restartObstacle(observed(), false)).toBeUndefined();
+  expect(restartObstacle(observed(), true)).toMatch(/pending changes/);
+  expect(
+    restartObstacle(observed({ files: { kind: 'damaged', which: ['etcd.conf'] } }), false),
+  ).toBeDefined();
+  expect(restartObstacle(observed({ me: { ...me, dnsProblem: 'no DNS' } }), false)).toBe('no DNS');
+});
+
+it("an operator's start request waits until the database has been replaced", () => {
+  const requested = observed({
+    service: { ...observed().service, kind: 'conditionFailed' },
+    own: { kind: 'notAsked' },
+  });
+  expect(planHeal(requested).decision?.rule).toBe('startEtcd');
+  expect(planHeal(asStoppedForDefrag(requested))).toMatchObject({
+    decision: undefined,
+    waiting: [{ rule: 'defragment' }],
+  });
+});
