@@ -195,7 +195,7 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
     cause: 'the database is near its quota, so the agents are compacting its history',
     next: watch,
   },
-  defragment: { cause: 'a member is being defragmented automatically', next: watch },
+  defragment: { cause: 'a member is being defragmented', next: watch },
   disarmNoSpace: {
     cause: 'the database has space again, and the NOSPACE alarm is about to be disarmed',
     next: watch,
