@@ -17,7 +17,7 @@ const simulated =
 const timed = 'test/integration/model.test.ts';
 /** Integration tests that spend most of their time waiting for timeouts. */
 const waiting =
-  'test/integration/{heal-quorum,heal-process,heal-partition,heal-data,heal-held,prometheus,resume-agents,rolling}.test.ts';
+  'test/integration/{heal-quorum,heal-process,heal-partition,heal-data,heal-held,nospace,prometheus,resume-agents,rolling}.test.ts';
 
 /** Beside the code, and yet no unit tests: real etcds, or what must be over in a second, take their CPU before others. */
 const besideCode = [

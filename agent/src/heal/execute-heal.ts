@@ -292,8 +292,8 @@ export const healExecutors: Executors = {
 
   compact: (act, { revision }) => compact(act, revision),
 
-  handOver: (act, { to }) => handOver(act, to),
-  defragment,
+  handOver: (act, { to, peer }) => handOver(act, to, peer),
+  defragment: (act, { peer }) => defragment(act, peer),
   measurePrefixes,
 };
 

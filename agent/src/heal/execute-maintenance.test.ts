@@ -1,6 +1,8 @@
 import { EtcdError } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';
+import type { AgentHost } from '../host/agent-host.js';
 import { handOver } from './execute-maintenance.js';
+import { MaintenanceState } from './maintenance-state.js';
 import type { MaintenanceFacts } from './plan/maintenance-facts.js';
 import { id, observed } from './plan/testdata/observed-states.js';
 import type { HealStepContext } from './step-context.js';
@@ -15,7 +17,7 @@ it.each([
     observed: observed({ maintenance: facts }),
     observation: { endpoints: [{ node: 'etcd2', admin: { moveLeader: () => Promise.reject(error) } }] },
     host: { clock: { monotonicMs: () => 0 } },
-    maintenance: {},
+    maintenance: new MaintenanceState({} as AgentHost),
     stillFresh: () => {},
   } as unknown as HealStepContext;
   await expect(handOver(act, id(0))).rejects.toBe(error);

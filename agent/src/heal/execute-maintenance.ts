@@ -16,7 +16,7 @@ import { type Evidence, sizeText, timeText } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { observeTimeoutMs } from './etcd-clients.js';
 import { dataBytes, type MemberSpace } from './plan/maintenance-facts.js';
-import { type MaintenanceScope, maintenanceScope } from './plan/maintenance-scope.js';
+import { type MaintenanceScope, maintenanceScope, unattendedScopes } from './plan/maintenance-scope.js';
 import { quorumObstacle } from './plan/offline-defrag.js';
 import { prefixReport } from './plan/prefix-report.js';
 import type { HealStep } from './plan/step.js';
@@ -37,7 +37,8 @@ const scanMs = 10_000;
 
 export async function compact(act: HealStepContext, revision: string): Promise<void> {
   const { host, maintenance } = act;
-  const { own, isAlarmed } = scopeOf(act);
+  const scope = scopeOf(act);
+  const { own, isAlarmed } = scope;
   const connection = ownConnection(act);
   act.stillFresh();
   await inBackground(act, 'compact', async () => {
@@ -52,6 +53,11 @@ export async function compact(act: HealStepContext, revision: string): Promise<v
           return `the history before revision ${revision} was already discarded`;
         },
       );
+      // No other agent waits for these members to free the pages.
+      for (const { own: peer } of unattendedScopes(scope))
+        await withClient(host, connectionTo(act, peer.node), (client) =>
+          client.compact(revision, defragMsMax(peer)),
+        ).catch(() => {});
       failed = false;
       return [text, { revision }];
     } finally {
@@ -71,49 +77,51 @@ export async function compact(act: HealStepContext, revision: string): Promise<v
  * etcd drops all writes while a leadership transfer is pending. A transfer that times out therefore counts as a failed
  * defragmentation, so that it is retried with the same backoff.
  */
-export async function handOver(act: HealStepContext, to: MemberId): Promise<void> {
-  const { own, facts } = scopeOf(act);
+export async function handOver(act: HealStepContext, to: MemberId, peer?: string): Promise<void> {
+  const { own, facts } = scopeOf(act, peer);
   act.stillFresh();
   try {
     await act.observation.endpoints.find(({ node }) => node === own.node)?.admin?.moveLeader(to);
   } catch (error) {
     if (error instanceof EtcdError && error.kind === 'deadline')
-      act.maintenance.lastDefrag = {
+      act.maintenance.noteDefrag(peer, {
         atMs: act.host.clock.monotonicMs(),
         revision: own.revision,
         failed: true,
         afterBytes: own.fileBytes,
         setbacks: (facts.lastDefrag?.setbacks ?? 0) + 1,
-      };
+      });
     throw error;
   }
 }
 
-export async function defragment(act: HealStepContext): Promise<void> {
+/** @param peer the node whose member is defragmented, if it is not the local one */
+export async function defragment(act: HealStepContext, peer?: string): Promise<void> {
   const { host, maintenance } = act;
   const { clock } = host;
-  const { own, facts } = scopeOf(act);
+  const { own, facts } = scopeOf(act, peer);
   const startedMs = clock.monotonicMs();
-  const offline = await beginOffline(act, own);
+  const offline = peer === undefined ? await beginOffline(act, own) : undefined;
   await inBackground(act, 'defragment', async () => {
     let afterBytes: number | undefined;
     try {
-      afterBytes = await (offline?.done ?? defragmentOnline(act, own));
+      afterBytes = await (offline?.done ??
+        (peer === undefined ? defragmentOnline : defragmentPeer)(act, own));
       const method = offline === undefined ? 'online' : 'offline';
       const tookMs = Math.round(clock.monotonicMs() - startedMs);
       return [
-        `${sizeText(own.fileBytes)} to ${sizeText(afterBytes)} in ${timeText(tookMs)}, ${method}`,
+        `${peer === undefined ? '' : `${peer}: `}${sizeText(own.fileBytes)} to ${sizeText(afterBytes)} in ${timeText(tookMs)}, ${method}`,
         { beforeBytes: own.fileBytes, afterBytes, tookMs, method },
       ];
     } finally {
       const isSetback = afterBytes === undefined || afterBytes >= facts.nearBytes;
-      maintenance.lastDefrag = {
+      maintenance.noteDefrag(peer, {
         atMs: clock.monotonicMs(),
         revision: own.revision,
         failed: afterBytes === undefined,
         afterBytes: afterBytes ?? own.fileBytes,
         setbacks: isSetback ? (facts.lastDefrag?.setbacks ?? 0) + 1 : 0,
-      };
+      });
       if (!isSetback) maintenance.prefixes = undefined;
     }
   });
@@ -161,6 +169,15 @@ async function defragmentOnline(act: HealStepContext, own: MemberSpace): Promise
   } finally {
     await files.remove(paths.defragmenting).catch(() => {});
   }
+}
+
+/** Defragments another node's member through etcd's API, and returns the new file size. */
+function defragmentPeer(act: HealStepContext, member: MemberSpace): Promise<number> {
+  return withClient(act.host, connectionTo(act, member.node), async (client) => {
+    act.stillFresh();
+    await client.defragment(defragMsMax(member));
+    return (await client.sizes()).fileBytes;
+  });
 }
 
 export async function measurePrefixes(act: HealStepContext): Promise<void> {
@@ -212,19 +229,26 @@ async function withClient<T>(
   }
 }
 
-function scopeOf({ observed }: HealStepContext): MaintenanceScope {
-  const scope = maintenanceScope(observed);
-  if (scope === undefined) throw new Error('the local member is not ready for maintenance');
+function scopeOf({ observed }: HealStepContext, peer?: string): MaintenanceScope {
+  const local = maintenanceScope(observed);
+  const scope =
+    local && peer !== undefined ? unattendedScopes(local).find(({ own }) => own.node === peer) : local;
+  if (scope === undefined) throw new Error('the member is not ready for maintenance');
   return scope;
 }
 
-export function ownConnection({
-  observation,
-  spec,
-  credentials,
-}: Pick<HealStepContext, 'observation' | 'spec' | 'credentials'>): EtcdConnection {
-  const endpoint = observation.endpoints.find(({ node }) => node === spec.node)?.admin?.endpoint;
+export function ownConnection(
+  act: Pick<HealStepContext, 'observation' | 'spec' | 'credentials'>,
+): EtcdConnection {
+  return connectionTo(act, act.spec.node);
+}
+
+function connectionTo(
+  { observation, credentials }: Pick<HealStepContext, 'observation' | 'credentials'>,
+  name: string,
+): EtcdConnection {
+  const endpoint = observation.endpoints.find(({ node }) => node === name)?.admin?.endpoint;
   if (endpoint === undefined || credentials === undefined)
-    throw new Error('the agent is not connected to the local member');
+    throw new Error(`the agent is not connected to the member on ${name}`);
   return { endpoint, ...credentials, deadlineMs: observeTimeoutMs };
 }

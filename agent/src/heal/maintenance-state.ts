@@ -33,6 +33,9 @@ export class MaintenanceState {
   lastDefrag: Timed<PastDefrag> | undefined;
   lastDisarmMs: number | undefined;
   prefixes: Timed<PastScan> | undefined;
+  private readonly lastPeerDefrags = new Map<string, Timed<PastDefrag>>();
+  private readonly defragmentingPeers = new Set<string>();
+  private nearQuotaMs: number | undefined;
   private snapshots = 0;
   private readonly holds = new Map<string, { readonly what: string; readonly untilMs: number }>();
   /** The deadline of a defragmentation that a previous agent process started. Undefined until the marker is read. */
@@ -46,7 +49,14 @@ export class MaintenanceState {
     // The command may have freed space, which etcd's in-use size does not show during an alarm.
     const last = this.lastDefrag;
     if (forMs === 0 && last?.failed === false && last.setbacks > 0) this.lastDefrag = undefined;
+    if (forMs === 0) this.lastPeerDefrags.clear();
     this.holds.set(id, { what, untilMs: this.nowMs + forMs });
+  }
+
+  /** Records the result of defragmenting the member on `peer`, or the local member. */
+  noteDefrag(peer: string | undefined, result: Timed<PastDefrag>): void {
+    if (peer === undefined) this.lastDefrag = result;
+    else this.lastPeerDefrags.set(peer, result);
   }
 
   /** Postpones defragmentation on all nodes while `act` runs. A snapshot in progress would prolong it. */
@@ -84,7 +94,7 @@ export class MaintenanceState {
 
   async facts(
     spec: MemberSpec,
-    { endpoints }: Observation,
+    { endpoints, peers }: Observation,
     pid: number | undefined,
     ranBefore: MaintenanceFacts['running'],
   ): Promise<MaintenanceFacts | undefined> {
@@ -116,16 +126,27 @@ export class MaintenanceState {
     const quotaBytes = effectiveQuota({
       quotaBackendBytes: (await this.runningQuota(pid)) ?? spec.etcd.quotaBackendBytes,
     });
+    const nearBytes = nearQuotaBytes(quotaBytes, spec.etcd.maxRequestBytes);
+    if (members.some(({ fileBytes }) => fileBytes >= nearBytes)) this.nearQuotaMs = this.nowMs;
+    for (const peer of peers.filter((each) => each.kind === 'up')) {
+      if (peer.view.maintenance === 'defragmenting') this.defragmentingPeers.add(peer.node);
+      else this.defragmentingPeers.delete(peer.node);
+    }
     return {
       policy: spec.maintenance,
       quotaBytes,
-      nearBytes: nearQuotaBytes(quotaBytes, spec.etcd.maxRequestBytes),
+      nearBytes,
       members,
       running: this.step ?? ranBefore,
       heldBy: this.heldBy,
       isTakingSnapshot: this.snapshots > 0,
+      defragmentingPeers: [...this.defragmentingPeers],
+      nearQuotaAgoMs: this.nearQuotaMs === undefined ? undefined : this.nowMs - this.nearQuotaMs,
       lastCompaction: this.aged(this.lastCompaction),
       lastDefrag: this.aged(this.lastDefrag),
+      lastPeerDefrags: Object.fromEntries(
+        [...this.lastPeerDefrags].map(([node, past]) => [node, this.aged(past)]),
+      ),
       lastDisarmAgoMs: this.lastDisarmMs === undefined ? undefined : this.nowMs - this.lastDisarmMs,
       prefixes: this.aged(this.prefixes),
     };

@@ -7,7 +7,7 @@ import type { AgentHost } from '../host/agent-host.js';
 import type { Assessment } from './assessment.js';
 import type { MaintenanceState } from './maintenance-state.js';
 import { etcdState, type ObservationHistory } from './observation-history.js';
-import { isQueued } from './plan/maintenance-scope.js';
+import { isQueued, maintenanceScope } from './plan/maintenance-scope.js';
 import type { ObservedState } from './plan/observed-state.js';
 
 /** The part of the healer's interface that is used to report this agent's status. */
@@ -65,8 +65,8 @@ export function peerView(node: string, healer: Healer): PeerView {
 }
 
 /**
- * An agent that has missed the current spec may be too old to accept the field. No agent starts a defragmentation in
- * that case, so only one that is already running needs to be published.
+ * An agent that has missed the current spec may be too old to accept the field, so only a defragmentation is published
+ * in that case. During a NOSPACE alarm, maintenance continues without unreachable agents, so they are not considered.
  */
 function maintenanceView(
   { spec, observed, plan }: Assessment,
@@ -75,9 +75,11 @@ function maintenanceView(
   const maintenance = healer.maintenance.published() ?? (isQueued(plan) ? 'queued' : undefined);
   if (maintenance === 'defragmenting') return { maintenance };
   if (maintenance === undefined || spec.maintenance === undefined) return {};
+  const isAlarmed = maintenanceScope(observed)?.isAlarmed === true;
   const isUnderstood = observed.peers.every(
     (peer) =>
-      spec.unwanted.includes(peer.node) || (peer.kind === 'up' && peer.view.generation === spec.generation),
+      spec.unwanted.includes(peer.node) ||
+      (peer.kind === 'up' ? peer.view.generation === spec.generation : isAlarmed),
   );
   return isUnderstood ? { maintenance } : {};
 }

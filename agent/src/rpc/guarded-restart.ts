@@ -11,6 +11,7 @@ import type { Healer } from '../heal/healer.js';
 import { healthyVotersExcept } from '../heal/membership-calls.js';
 import { isEtcdRunning, myId } from '../heal/plan/conditions.js';
 import { countsWithout, failing, guardQuorumWithout } from '../heal/plan/guards.js';
+import type { ObservedState } from '../heal/plan/observed-state.js';
 import { guardPrecedence, noClaim } from '../heal/plan/precedence.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { resolveEtcdChoice } from '../install/use-etcd.js';
@@ -70,7 +71,11 @@ export async function guardedRestart(
       first.spec.node,
       async (isLocked) => {
         const again = await judge(healer, request, version);
-        await restart(again, isLocked ? [] : [guardPrecedence(again.observed, noClaim)]);
+        // If downtime is accepted, it does not matter that an unreachable agent might also stop its member.
+        const peers = again.observed.peers.filter(
+          ({ kind }) => kind === 'up' || !acceptsOutage(again.observed, request),
+        );
+        await restart(again, isLocked ? [] : [guardPrecedence({ ...again.observed, peers }, noClaim)]);
       },
     );
     if (locked.kind !== 'done') guards = [...guards, guard('lock', false, lockFailureReason(locked))];
@@ -92,11 +97,8 @@ export async function guardedRestart(
  *
  * The returned `voters` are the etcd clients to acquire the cluster lock through, or undefined if no lock is needed.
  */
-async function judge(
-  healer: Healer,
-  { generation, stopsService, repair }: RestartRequest,
-  version: string | undefined,
-) {
+async function judge(healer: Healer, request: RestartRequest, version: string | undefined) {
+  const { generation, stopsService, repair } = request;
   const assessment = await healer.assess();
   if (assessment === undefined) throw noSpec();
   const { observed, observation, spec, atMs } = assessment;
@@ -168,9 +170,16 @@ async function judge(
         cluster.leader !== id || isRepair,
         cluster.leader === id ? 'this member is the leader' : 'another member is the leader',
       ),
-      guardQuorumWithout(cluster, id),
+      ...(acceptsOutage(observed, request) ? [] : [guardQuorumWithout(cluster, id)]),
     ],
   };
+}
+
+/** In a cluster of three or more, the operator can accept downtime only while NOSPACE has already stopped writes. */
+function acceptsOutage({ cluster }: ObservedState, { stopsService }: RestartRequest): boolean {
+  return (
+    stopsService === true && cluster.kind === 'known' && cluster.alarms.some(({ type }) => type === 'NOSPACE')
+  );
 }
 
 const walWords = {

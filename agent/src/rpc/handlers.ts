@@ -54,7 +54,7 @@ const answers: Handlers<AgentMethods, CallContext> = {
     };
   },
 
-  'agent.level': async () => ({ level: 7 }),
+  'agent.level': async () => ({ level: 8 }),
 
   async 'peer.whoami'(_params, { self, caller }) {
     return { node: self.node, sourceAddress: caller.channel.remoteAddress };

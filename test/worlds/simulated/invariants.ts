@@ -236,7 +236,7 @@ export class Invariants {
         return;
       case 'defragment':
         this.#act(node, action.kind);
-        this.#mayBlock(node);
+        this.#mayBlock(this.#cluster!.nodeOf(action.what));
         return;
       case 'compact':
       case 'deleteKey':
@@ -392,15 +392,13 @@ export class Invariants {
 
   /**
    * With one or two voters, defragmentation always interrupts service. I16 limits when it may happen in a cluster of that
-   * size. In a larger cluster that is being repaired, only an alarm justifies it.
+   * size. In a larger cluster, only an alarm justifies it, because writes have then already stopped.
    */
   #mayBlock(node: string): void {
     const { etcd, nodes } = this.#cluster!;
     const { memberId: id, disk } = etcd.running().find((each) => each.node === node) ?? {};
     if (id === undefined || disk === undefined) return;
-    const { alarms, members } = disk.applied;
-    const voters = members.filter(({ role }) => role === 'voter');
-    if ((alarms.length > 0 ? voters : nodes).length >= 3) this.#mayLose(node, id, 'defragments');
+    if (disk.applied.alarms.length === 0 && nodes.length >= 3) this.#mayLose(node, id, 'defragments');
     this.#wellMs.delete(id);
   }
 

@@ -2,7 +2,7 @@
  * The invariants of automatic maintenance. They are checked against the state of the simulated world, not against the
  * agents' observations. I3 in invariants.ts covers the quorum.
  *
- * - I14: At most one member is being defragmented at any time.
+ * - I14: At most one member is being defragmented at any time, unless the agents cannot know of the other one.
  * - I15: The leader is defragmented last, after it has transferred leadership.
  * - I16: Maintenance runs only if it is configured and not paused, and routine maintenance only inside the window.
  * - I17: Compaction happens only near the quota and keeps the emergency retention. No live key is lost.
@@ -37,6 +37,8 @@ export class MaintenanceInvariants {
   /** When each condition was last true. */
   readonly #lastMs = new Map<string, number>();
   readonly #attempted = new Set<string>();
+  /** By member, the node whose agent last requested an online defragmentation. */
+  readonly #requesters = new Map<string, string>();
   /** By node, the agent process that is copying its member's database. */
   readonly #offline = new Map<string, unknown>();
 
@@ -88,7 +90,17 @@ export class MaintenanceInvariants {
     this.#require(this.#was(`unpaused ${node}`, 1_000), 'I16', `${does} during a pause`);
     if (action.kind === 'compact') this.#checkCompaction(node, Number(action.what));
     if (action.kind === 'moveLeader') this.#checkHandOver(node);
-    if (action.kind === 'defragment' || action.kind === 'stage') this.#checkDefragmentation(node);
+    if (action.kind === 'stage') this.#checkDefragmentation(node);
+    if (action.kind === 'defragment') {
+      const member = this.#cluster.nodeOf(action.what);
+      this.#requesters.set(member, node);
+      this.#require(
+        member === node || this.#was('alarm', alarmStaleMsMax),
+        'I16',
+        `${does} on ${member} without an alarm`,
+      );
+      this.#checkDefragmentation(member);
+    }
   }
 
   #isMaintenance(node: string, action: AgentAction): boolean {
@@ -99,7 +111,9 @@ export class MaintenanceInvariants {
   }
 
   #checkCompaction(node: string, revision: number): void {
-    const retention = this.schedule.maintenance?.emergencyRetention ?? Number.POSITIVE_INFINITY;
+    const configured = this.schedule.maintenance?.emergencyRetention ?? Number.POSITIVE_INFINITY;
+    const automatic = this.#attempted.has(node) && this.#was('alarm', alarmStaleMsMax) ? 0 : 1_000;
+    const retention = configured === 'auto' ? automatic : configured;
     const kept = Math.max(...this.#running().map(({ disk }) => disk?.applied.revision ?? 0)) - revision;
     this.#require(kept >= retention, 'I17', `${node} keeps ${kept} revisions instead of ${retention}`);
     this.#require(this.#isUrgent(), 'I17', `${node} compacts a database that is not near its quota`);
@@ -147,11 +161,23 @@ export class MaintenanceInvariants {
   }
 
   #checkExclusion(node: string): void {
-    const online = this.#running().flatMap((each) => (each.defragmenting ? [each.node] : []));
+    const online = this.#running().flatMap((each) =>
+      each.defragmenting && !this.#passesForHung(each.node) ? [each.node] : [],
+    );
     const other = this.#cluster!.nodes.find(
       (each) => each !== node && (online.includes(each) || this.#isOffline(each)),
     );
     this.#require(other === undefined, 'I14', `${node} and ${other} are both defragmenting`);
+  }
+
+  /** During an alarm, the agents continue without a blocked member if no agent reports that it is being defragmented. */
+  #passesForHung(node: string): boolean {
+    const requester = this.#requesters.get(node);
+    const isUnreported =
+      !this.#was(`defragments ${node}`, defragMsMax({})) ||
+      this.#was(`silent ${requester}`, staleMsMax) ||
+      (requester !== node && this.#was(`silent ${requester}`, defragMsMax({})));
+    return isUnreported && this.#was('alarm', alarmStaleMsMax);
   }
 
   #checkStart(node: string): void {
@@ -192,6 +218,7 @@ export class MaintenanceInvariants {
       const applied = cluster.etcd.disk(node)?.applied;
       const isPaused = host.pausedUntilMs() > nowMs;
       note(`follower ${node}`, node !== leader);
+      note(`silent ${node}`, host.agent?.process.running !== true || cluster.network.isSilent(node));
       note(`unpaused ${node}`, !isPaused);
       note(
         `notDue ${node}`,

@@ -23,6 +23,8 @@ export interface MaintenanceSchedule extends Omit<Schedule, 'nodes' | 'rounds'> 
   readonly defragmentMsMax: number;
   /** Timed from the moment at which maintenance first becomes due. */
   readonly faults: readonly TimedFault[];
+  /** If true, the only fault outlasts the load, which must finish without the host or agent that it removes. */
+  readonly isPartMissing?: boolean;
 }
 
 const mebibyte = 1024 ** 2;
@@ -46,7 +48,7 @@ export function maintenanceScheduleOf(chance: SimChance): MaintenanceSchedule {
     ...(configured === undefined ? {} : { window: configured }),
     ...(chance.happens(0.8) ? { emergencyRetention: chance.int(1, 20) } : {}),
   };
-  return {
+  const schedule: MaintenanceSchedule = {
     ...cluster,
     nodes,
     workload,
@@ -56,6 +58,22 @@ export function maintenanceScheduleOf(chance: SimChance): MaintenanceSchedule {
     // The longest ones outlast both the hang timeout and the agent's request.
     defragmentMsMax: chance.pick([1_000, 5_000, 30_000, 30_000, 90_000]),
     faults: faultsOf(chance, nodes),
+  };
+  return withPartMissing(schedule, chance.stream('missing'));
+}
+
+function withPartMissing(schedule: MaintenanceSchedule, chance: SimChance): MaintenanceSchedule {
+  const { workload, nodes, maintenance } = schedule;
+  if (workload !== 'history' || nodes < 3 || maintenance === undefined || chance.happens(0.6))
+    return schedule;
+  const kind = chance.pick(['powerCut', 'killAgent', 'stopAgent'] as const);
+  const on = chance.pick<Target>(['leader', 'follower', 'secondFollower']);
+  return {
+    ...schedule,
+    maintenance: { ...maintenance, emergencyRetention: chance.pick(['auto', 5] as const) },
+    defragmentMsMax: Math.min(schedule.defragmentMsMax, 5_000),
+    faults: [{ atMs: chance.between(0, 5_000), fault: { kind, on, forMs: 12 * minuteMs } }],
+    isPartMissing: true,
   };
 }
 

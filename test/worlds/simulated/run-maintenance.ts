@@ -81,6 +81,10 @@ class MaintenanceRun {
     const isNearQuota = () => this.#stores().some(({ space }) => space.fileBytes >= 0.75 * quotaBytes);
     await this.#until('the load does not fill the database', () => this.#isWritten || isNearQuota());
     await injectFaults(cluster, faults, this.invariants, schedule.faults);
+    if (schedule.isPartMissing === true) {
+      await this.#wait(faults.longestMs - cluster.clock.nowMs - 1_000);
+      if (!this.#isWritten) this.invariants.note('I6', 'writes do not return while a part is missing');
+    }
     await this.#wait(faults.longestMs - cluster.clock.nowMs);
   }
 

@@ -395,7 +395,7 @@ export class SimHost {
       disarm: (alarm) =>
         told({ kind: 'disarm', what: `${alarm.type} ${alarm.memberId}` }, () => admin.disarm(alarm)),
       compact: (revision, ms) => told({ kind: 'compact', what: revision }, () => admin.compact(revision, ms)),
-      defragment: (ms) => told({ kind: 'defragment', what: '' }, () => admin.defragment(ms)),
+      defragment: (ms) => told({ kind: 'defragment', what: admin.endpoint }, () => admin.defragment(ms)),
       delete: (key) =>
         key.startsWith(ownKeyPrefix)
           ? admin.delete(key)

@@ -90,9 +90,13 @@ export function noSpace({ cluster, maintenance }: ObservedState): HealOutcome {
   if (full.length === 0) return nothing;
   const raised = `a NOSPACE alarm was raised by ${full.map(({ memberId }) => memberId).join(', ')}`;
   if (maintenance !== undefined)
-    return report('noSpace', `${raised}: the agents disarm it once every member has enough space`, {
-      automatic: true,
-    });
+    return report(
+      'noSpace',
+      `${raised}: the agents disarm it once the members that respond have enough space`,
+      {
+        automatic: true,
+      },
+    );
   return report(
     'noSpace',
     `${raised}: compact the keyspace, defragment each member, then disarm the alarm; the agents do not replace members because of this alarm`,

@@ -25,6 +25,7 @@ export function conditions(observed: Seen): readonly string[] {
     ['hashDiffers', observed.hashes.kind === 'differ'],
     ['rowsWrong', observed.rows.kind === 'wrong'],
     ['peerRepairing', observed.peers.some((peer) => peer.kind === 'up' && peer.view.intent === 'repairing')],
+    ['memberMissing', isMemberMissing(observed)],
     ['notRunning', ['inactive', 'failed', 'conditionFailed'].includes(observed.service.kind)],
   ];
   const members = canReach && observed.cluster.kind === 'known' ? observed.cluster.members : [];
@@ -66,6 +67,14 @@ function wanted({ peers, me }: Pick<ObservedState, 'peers' | 'me'>): ObservedSta
 /** Returns true if a CORRUPT alarm is active. etcd rejects all writes until the alarm is disarmed. */
 export function hasCorruptAlarm(cluster: ObservedState['cluster']): boolean {
   return cluster.kind === 'known' && cluster.alarms.some(({ type }) => type === 'CORRUPT');
+}
+
+/** Returns true if a member is unhealthy or is about to be replaced. */
+function isMemberMissing({ cluster, peers }: Seen): boolean {
+  return (
+    (cluster.kind === 'known' && cluster.members.some(({ id }) => !cluster.healthy.includes(id))) ||
+    peers.some((peer) => peer.kind === 'up' && peer.view.intent !== 'none')
+  );
 }
 
 function leads({ own }: Seen): boolean {

@@ -1,15 +1,19 @@
 /**
- * Decides when the agent defragments its own member.
+ * Decides when the agent defragments a member: its own or, during a NOSPACE alarm, one whose agent is unreachable.
  *
  * The cluster lock cannot be acquired during a NOSPACE alarm, so it does not provide the mutual exclusion. Instead, an
  * agent publishes `defragmenting` in its peer view, observes all peers again, and proceeds only if this rule still
  * returns the step. If two agents do this concurrently, at least one sees the other and yields.
+ *
+ * Without an alarm, every member and every agent must be present. During NOSPACE, writes have already stopped, so a
+ * missing member or agent only delays defragmentation.
  */
-import { defragBytesNeeded, defragDefect, lagging } from '@etcd-agent/etcd';
+import { defragBytesNeeded, defragDefect, defragMsMax, lagging, quorum } from '@etcd-agent/etcd';
 import { sizeText, timeText, type WaitCause } from '@etcd-agent/protocol';
+import { isFirstHealthyVoter } from './cluster-rules.js';
 import { othersInFlight } from './guards.js';
 import { type MemberSpace, progressBytes, reclaimableBytes } from './maintenance-facts.js';
-import { type MaintenanceScope, maintenanceScope } from './maintenance-scope.js';
+import { type MaintenanceScope, maintenanceScope, unattendedScopes } from './maintenance-scope.js';
 import { isWindowOpen, windowText } from './maintenance-window.js';
 import type { ObservedState } from './observed-state.js';
 import { type HealOutcome, nothing, report, step } from './step.js';
@@ -28,6 +32,11 @@ const blindRetryMs = 10 * 60_000;
  * the repair may itself be waiting for a smaller database.
  */
 const repairMs = 2 * 60_000;
+/**
+ * During an alarm, how long defragmentation waits for an unhealthy member or an unreachable agent. It covers a restart,
+ * and exceeds the time within which an agent may still act on an earlier observation.
+ */
+const absenceMs = 10_000;
 /** How long the leader waits for a follower to join the queue. An idle agent polls every 5 s. */
 const followersMs = 12_000;
 
@@ -36,12 +45,13 @@ type Obstacle = readonly [cause: WaitCause, reason: string] | undefined;
 
 export function defragment(observed: ObservedState): HealOutcome {
   if (observed.maintenance?.running === 'defragment')
-    return report('defragment', 'the member is being defragmented and does not serve requests meanwhile');
-  const scope = maintenanceScope(observed);
-  const need = scope && ownNeed(scope);
-  if (scope === undefined || need === undefined || scope.facts.running === 'compact') return nothing;
+    return report('defragment', 'a member is being defragmented and does not serve requests meanwhile');
+  const target = nextTarget(observed);
+  if (target === undefined || target.scope.facts.running === 'compact') return nothing;
+  const { scope, need } = target;
   const { own, facts, cluster } = scope;
-  const why = needText(scope, need);
+  const isLocal = own.node === observed.me.node;
+  const why = `${needText(scope, need)}${isLocal ? '' : ` on ${own.node}, whose agent is unreachable`}`;
   const evidence = { fileBytes: own.fileBytes, usedBytes: own.usedBytes ?? -1, quotaBytes: facts.quotaBytes };
   const obstacle =
     localObstacle(scope, need) ??
@@ -49,18 +59,46 @@ export function defragment(observed: ObservedState): HealOutcome {
     clusterObstacle(scope, need) ??
     turnObstacle(scope);
   if (obstacle !== undefined) return report(`defragment/${obstacle[0]}`, `${why}; ${obstacle[1]}`, evidence);
-  const transferee = cluster.members.find(({ id }) => id !== own.id);
+  const transferee = cluster.members.find(
+    ({ id, role }) => id !== own.id && role === 'voter' && cluster.healthy.includes(id),
+  );
+  const peer = isLocal ? {} : { peer: own.node };
   return cluster.leader === own.id && transferee !== undefined
     ? step(
         'defragment',
-        { kind: 'handOver', to: transferee.id },
+        { kind: 'handOver', to: transferee.id, ...peer },
         `${why}; this member is the leader`,
         evidence,
       )
-    : step('defragment', { kind: 'defragment' }, why, evidence);
+    : step('defragment', { kind: 'defragment', ...peer }, why, evidence);
 }
 
-/** Returns why the local member needs defragmentation, or undefined if it does not. */
+/**
+ * Returns the member that this agent defragments next. Only one agent takes over the members whose agents are
+ * unreachable. It leaves such a leader alone while a peer is queued, because that peer may be waiting for this agent.
+ */
+function nextTarget(observed: ObservedState): { scope: MaintenanceScope; need: Need } | undefined {
+  const local = maintenanceScope(observed);
+  if (local === undefined) return undefined;
+  const leads = ({ own, cluster }: MaintenanceScope) => own.id === cluster.leader;
+  const isPeerQueued = observed.peers.some(
+    (peer) => peer.kind === 'up' && peer.view.maintenance === 'queued',
+  );
+  const others = (isFirstHealthyVoter(observed) ? unattendedScopes(local) : []).filter(
+    (scope) => ownNeed(scope) === 'noSpace' && !(leads(scope) && isPeerQueued),
+  );
+  const targets = [local, ...others]
+    .sort((a, b) => Number(leads(a)) - Number(leads(b)))
+    .flatMap((scope) => {
+      const need = ownNeed(scope);
+      return need === undefined ? [] : [{ scope, need }];
+    });
+  const isReady = ({ scope, need }: (typeof targets)[number]) =>
+    localObstacle(scope, need) === undefined && (others.length === 0 || need === 'noSpace');
+  return targets.find(isReady) ?? targets[0];
+}
+
+/** Returns why the scope's member needs defragmentation, or undefined if it does not. */
 export function ownNeed(scope: MaintenanceScope): Need | undefined {
   const { own, facts } = scope;
   const { lastDefrag: last, lastCompaction } = facts;
@@ -97,10 +135,11 @@ function needText({ own, facts }: MaintenanceScope, need: Need): string {
 }
 
 function localObstacle({ observed: { me }, own, facts }: MaintenanceScope, need: Need): Obstacle {
-  const defect = defragDefect(me.node, own.version);
+  const defect = defragDefect(own.node, own.version);
   if (defect !== undefined) return ['defragBug', defect];
   const needed = defragBytesNeeded(own);
-  if (me.freeBytes < needed)
+  // The free space on another host is unknown. If the copy does not fit there, the attempt fails.
+  if (own.node === me.node && me.freeBytes < needed)
     return [
       'copySpace',
       `${sizeText(me.freeBytes)} of disk space is free, but the copy needs up to ${sizeText(needed)}`,
@@ -135,21 +174,24 @@ function windowObstacle({ observed, cluster, facts }: MaintenanceScope, need: Ne
   return isOpen ? undefined : ['window', `waiting for the maintenance window (${windowText(window)})`];
 }
 
-function clusterObstacle({ observed, cluster, facts }: MaintenanceScope, need: Need): Obstacle {
-  const { me, policy, watchedMs } = observed;
-  const peers = memberPeers({ observed, cluster });
+function clusterObstacle(scope: MaintenanceScope, need: Need): Obstacle {
+  const { observed, cluster, facts } = scope;
+  const { me, policy, watchedMs, durations } = observed;
+  const peers = memberPeers(scope);
   // An agent with this generation has accepted the maintenance policy, so it is new enough to take part.
-  const unsure = peers.find(
-    (peer) =>
-      peer.kind !== 'up' ||
-      peer.view.bootstrapId !== me.bootstrapId ||
-      peer.view.generation !== me.generation,
+  const unsure = peers.find((peer) =>
+    peer.kind === 'up'
+      ? peer.view.bootstrapId !== me.bootstrapId ||
+        (need !== 'noSpace' && peer.view.generation !== me.generation)
+      : need !== 'noSpace',
   );
   if (unsure !== undefined)
     return [
       'agents',
       `the agent on ${unsure.node} ${unsure.kind === 'up' ? 'has a different configuration' : 'is unreachable'}`,
     ];
+  const absent = absenceObstacle(scope);
+  if (absent !== undefined) return absent;
   const views = peers.flatMap((peer) => (peer.kind === 'up' ? [peer.view] : []));
   const paused = views.find((view) => view.paused);
   if (paused !== undefined) return ['notPaused', `healing is paused on ${paused.node}`];
@@ -161,16 +203,21 @@ function clusterObstacle({ observed, cluster, facts }: MaintenanceScope, need: N
   if (busy !== undefined) return ['turn', `${busy.node} is being defragmented`];
   // A cluster that is short of a member during a repair must not be treated as a smaller cluster.
   const missing = observed.peers.filter((peer) => !peers.includes(peer) && !me.unwanted.includes(peer.node));
-  const isRepairing = (observed.durations.peerRepairing ?? Number.POSITIVE_INFINITY) < repairMs;
-  const [problem] = [
-    ...(need === 'noSpace' && !isRepairing ? [] : missing.map(({ node }) => `${node} is not a member yet`)),
+  const blocks = (condition: string, msMax: number) =>
+    need !== 'noSpace' || (durations[condition] ?? Number.POSITIVE_INFINITY) < msMax;
+  const repairs = [
     ...views.filter(({ intent }) => intent !== 'none').map(({ node }) => `${node} is being repaired`),
     ...othersInFlight(cluster, observed).map(({ node, id }) => `${node || id} is still joining`),
-    ...cluster.members
-      .filter(({ id }) => !cluster.healthy.includes(id))
-      .map(({ node, id }) => `${node || id} is not healthy`),
+  ];
+  const unhealthy = cluster.members.filter(({ id }) => !cluster.healthy.includes(id));
+  const [problem] = [
+    ...(blocks('peerRepairing', repairMs) ? missing.map(({ node }) => `${node} is not a member yet`) : []),
+    ...(blocks('memberMissing', repairMs) ? repairs : []),
+    ...(blocks('memberMissing', absenceMs)
+      ? unhealthy.map(({ node, id }) => `${node || id} is not healthy`)
+      : []),
     ...(cluster.leader === 'none' ? ['the cluster has no leader'] : []),
-    ...lagging(facts.members),
+    ...lagging(facts.members.filter(({ id }) => cluster.healthy.includes(id))),
   ];
   if (problem !== undefined) return ['members', problem];
   return watchedMs < policy.watchMs
@@ -178,20 +225,45 @@ function clusterObstacle({ observed, cluster, facts }: MaintenanceScope, need: N
     : undefined;
 }
 
+/**
+ * Decides whether defragmentation may proceed without the unreachable agents. It may not if they could be defragmenting
+ * a member themselves, which is possible if they are only cut off from this agent.
+ */
+function absenceObstacle(scope: MaintenanceScope): Obstacle {
+  const peers = memberPeers(scope);
+  const silent = peers.filter((peer) => peer.kind === 'silent');
+  const agents = peers.length + 1;
+  // A cluster of two does not serve during any defragmentation, so two at once would cost nothing more.
+  if (silent.length > Math.max(1, agents - quorum(agents)))
+    return ['agents', `the agents on ${silent.map(({ node }) => node).join(', ')} are unreachable`];
+  for (const { node, forMs } of silent) {
+    const witness = peers.find(
+      (peer) =>
+        peer.kind === 'up' && peer.view.sights.some((each) => each.node === node && each.agent === 'up'),
+    );
+    if (forMs < absenceMs) return ['turn', `the agent on ${node} has just become unreachable`];
+    if (witness !== undefined)
+      return ['agents', `the agent on ${node} is unreachable from here, but not from ${witness.node}`];
+    if (scope.facts.defragmentingPeers.includes(node) && forMs < defragMsMax(scope.own))
+      return ['turn', `the agent on ${node} became unreachable during a defragmentation`];
+  }
+  return undefined;
+}
+
 /** Followers go in the order of their names, and the leader goes last. */
 function turnObstacle(scope: MaintenanceScope): Obstacle {
   const { observed, cluster, facts, own } = scope;
   const leader = cluster.members.find(({ id }) => id === cluster.leader)?.node;
-  const leads = cluster.leader === own.id;
+  const { node: self } = observed.me;
   const before = memberPeers(scope).find(
     (peer) =>
       peer.kind === 'up' &&
       peer.view.maintenance === 'queued' &&
       peer.node !== leader &&
-      (leads || peer.node < own.node),
+      (self === leader || peer.node < self),
   );
   if (before !== undefined) return ['turn', `${before.node} goes first`];
-  if (!leads || (observed.durations.defragDue ?? 0) >= followersMs) return undefined;
+  if (own.node !== leader || (observed.durations.defragDue ?? 0) >= followersMs) return undefined;
   const follower = facts.members.find((each) => each.id !== own.id && needOf(scope, each) !== undefined);
   return follower && ['turn', `${follower.node} goes first`];
 }
@@ -201,13 +273,13 @@ function memberPeers({ observed, cluster }: Pick<MaintenanceScope, 'observed' | 
 }
 
 /**
- * Returns true while the member needs defragmentation, the window allows it, and nothing else is running. The duration
+ * Returns true while a member needs this agent's defragmentation, the window allows it, and nothing else is running. The duration
  * of this condition limits how long the leader waits for followers that will not be defragmented.
  */
 export function isDefragDue(observed: ObservedState): boolean {
-  const scope = maintenanceScope(observed);
-  const need = scope && ownNeed(scope);
-  if (scope === undefined || need === undefined || observed.pause !== undefined) return false;
+  const target = nextTarget(observed);
+  if (target === undefined || observed.pause !== undefined) return false;
+  const { scope, need } = target;
   return (
     (localObstacle(scope, need) ?? windowObstacle(scope, need) ?? clusterObstacle(scope, need)) === undefined
   );

@@ -16,9 +16,15 @@ export interface MaintenanceFacts {
   /** The operator's command that postpones all maintenance, if any. */
   readonly heldBy: string | undefined;
   readonly isTakingSnapshot: boolean;
+  /** The peers that were defragmenting a member when they last responded. */
+  readonly defragmentingPeers: readonly string[];
+  /** The time since any member's file was last seen near the quota. */
+  readonly nearQuotaAgoMs: number | undefined;
   /** The following fields describe this agent's own actions since it started. */
   readonly lastCompaction: PastCompaction | undefined;
   readonly lastDefrag: PastDefrag | undefined;
+  /** Defragmentations of other members, by node name. */
+  readonly lastPeerDefrags: Readonly<Record<string, PastDefrag | undefined>>;
   readonly lastDisarmAgoMs: number | undefined;
   readonly prefixes: PastScan | undefined;
 }

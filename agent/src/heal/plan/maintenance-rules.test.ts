@@ -48,6 +48,7 @@ function state({
       })),
       ...{ running: undefined, heldBy: undefined, isTakingSnapshot: false, prefixes: undefined },
       ...{ lastCompaction: undefined, lastDefrag: undefined, lastDisarmAgoMs: undefined },
+      ...{ lastPeerDefrags: {}, defragmentingPeers: [], nearQuotaAgoMs: undefined },
       ...facts,
     },
     ...change,
@@ -239,6 +240,91 @@ describe('near the quota', () => {
   ])('a NOSPACE alarm when %s', (_, situation, expected) => {
     expect(outcome({ nodes: [2, 3, 4], sizes: small, alarms: [noSpace], ...situation })).toBe(expected);
   });
+});
+
+describe('during NOSPACE with a part missing', () => {
+  const alarmed = { sizes: full, alarms: [noSpace] };
+  const oneDown = cluster([0, 1, 2], [0, 2], { alarms: [noSpace] });
+  const noAgent = { peers: [peer(0), silent(1)] };
+  const sight = { node: 'etcd1', agent: 'up', agentForMs: 1, etcd: 'healthy', etcdForMs: 1 } as const;
+
+  test.each<[string, Situation, string]>([
+    ['an unreachable agent', noAgent, 'defragment'],
+    ['a dead host', { ...noAgent, cluster: oneDown, durations: { memberMissing: 10_000 } }, 'defragment'],
+    ['an agent that missed the spec', withPeer({ generation: 0 }), 'defragment'],
+    [
+      'a member that may be restarting',
+      { cluster: oneDown, durations: { memberMissing: 1 } },
+      'defragment/members',
+    ],
+    [
+      'an agent that has just become unreachable',
+      { peers: [peer(0), { node: 'etcd1', kind: 'silent', forMs: 1_000, why: '' }] },
+      'defragment/turn',
+    ],
+    [
+      'an agent that vanished while defragmenting',
+      { ...noAgent, facts: { defragmentingPeers: ['etcd1'] } },
+      'defragment/turn',
+    ],
+    [
+      'an agent that a peer still reaches',
+      { peers: [peer(0, { sights: [sight] }), silent(1)] },
+      'defragment/agents',
+    ],
+    ['a minority of the agents', { peers: [silent(0), silent(1)] }, 'defragment/agents'],
+  ])('defragmentation with %s', (_, situation, expected) => {
+    expect(outcome({ ...alarmed, ...situation })).toBe(expected);
+  });
+
+  const stepOf = (situation: Situation) =>
+    planHeal(state({ alarms: [noSpace], sizes: small, others: full, ...situation })).decision?.step;
+
+  test('only the first agent defragments a member whose agent is unreachable', () => {
+    expect(stepOf({ nodes: [2, 3, 4], peers: [peer(3), silent(4)] })).toEqual({
+      kind: 'defragment',
+      peer: 'etcd4',
+    });
+    expect(stepOf(noAgent)).toBeUndefined();
+  });
+
+  test('a leader whose agent is unreachable goes last, after a leadership transfer', () => {
+    const situation = { nodes: [4, 2, 3], durations: { defragDue: 20_000 } };
+    expect(stepOf({ ...situation, peers: [peer(3, { maintenance: 'queued' }), silent(4)] })).toBeUndefined();
+    expect(stepOf({ ...situation, peers: [peer(3), silent(4)] })).toEqual({
+      kind: 'handOver',
+      to: id(2),
+      peer: 'etcd4',
+    });
+  });
+
+  test('the alarm is disarmed once a quorum has space', () => {
+    const { members } = state({ nodes: [2, 3], sizes: small }).maintenance!;
+    expect(stepOf({ nodes: [2, 3, 4], facts: { members } })?.kind).toBe('disarm');
+    expect(stepOf({ nodes: [2, 3, 4], facts: { members: members.slice(0, 1) } })).toBeUndefined();
+  });
+
+  test('the alarm that a returning member raised is disarmed as soon as that member is defragmented', () => {
+    const facts = { lastDisarmAgoMs: 5_000, nearQuotaAgoMs: 1_000 };
+    expect(stepOf({ nodes: [2, 3, 4], others: small, facts })?.kind).toBe('disarm');
+  });
+});
+
+test.each<[string, MaintenancePolicy['emergencyRetention'], Situation, string | undefined]>([
+  ['auto keeps 1000 revisions at first', 'auto', { facts: {} }, '4000'],
+  ['auto keeps 1000 revisions without an alarm', 'auto', { alarms: [] }, '4000'],
+  ['auto keeps no history that fills the quota', 'auto', {}, '5000'],
+  ['a number of revisions is always kept', 1_000, {}, '4000'],
+])('emergency retention: %s', (_, emergencyRetention, situation, revision) => {
+  const facts = { lastDefrag: { ...defragged, afterBytes: full.fileBytes, setbacks: 1 } };
+  const seen = state({
+    settings: { emergencyRetention },
+    sizes: full,
+    alarms: [noSpace],
+    facts,
+    ...situation,
+  });
+  expect(planHeal(seen).decision?.step).toEqual({ kind: 'compact', revision });
 });
 
 test('a repair goes before maintenance', () => {

@@ -10,6 +10,7 @@ export interface MaintenanceScope {
   readonly observed: ObservedState;
   readonly facts: MaintenanceFacts;
   readonly cluster: KnownClusterFacts;
+  /** The member to maintain. It is the local one, except in `unattendedScopes`. */
   readonly own: MemberSpace;
   /** True if a NOSPACE alarm is active. */
   readonly isAlarmed: boolean;
@@ -29,6 +30,19 @@ export function maintenanceScope(observed: ObservedState): MaintenanceScope | un
   const own = facts.members.find(({ node }) => node === me.node);
   const isAlarmed = cluster.alarms.some(({ type }) => type === 'NOSPACE');
   return own && { observed, facts, cluster, own, isAlarmed };
+}
+
+/** During a NOSPACE alarm, returns a scope for each healthy member whose agent is unreachable. */
+export function unattendedScopes(scope: MaintenanceScope): MaintenanceScope[] {
+  const { observed, facts, cluster, isAlarmed } = scope;
+  const isUnattended = ({ id, node }: MemberSpace) =>
+    cluster.healthy.includes(id) &&
+    observed.peers.some((peer) => peer.node === node && peer.kind === 'silent');
+  return (isAlarmed ? facts.members.filter(isUnattended) : []).map((own) => ({
+    ...scope,
+    own,
+    facts: { ...facts, lastDefrag: facts.lastPeerDefrags[own.node] },
+  }));
 }
 
 /** Returns true if the plan shows that the local member is next in line for defragmentation, or soon will be. */

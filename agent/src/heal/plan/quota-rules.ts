@@ -2,7 +2,7 @@
  * Rules for a database that is near its quota: compact the history, disarm the NOSPACE alarm once there is space again,
  * and report what fills the database if there is not. Defragmentation is in defrag-rules.ts.
  */
-import { fullRatio } from '@etcd-agent/etcd';
+import { fullRatio, quorum } from '@etcd-agent/etcd';
 import { sizeText, timeText } from '@etcd-agent/protocol';
 import { isFirstHealthyVoter } from './cluster-rules.js';
 import { ownNeed } from './defrag-rules.js';
@@ -21,6 +21,8 @@ const nearQuotaMs = 30_000;
 const measureMs = 60 * 60_000;
 /** The same interval after keys were deleted during a NOSPACE alarm, when an operator is likely to be reading the report. */
 const remeasureMs = 10_000;
+/** The number of revisions that `emergencyRetention: auto` keeps if they fit. */
+const autoRevisions = 1_000;
 
 /**
  * Each agent compacts through its own member, even if a peer has already compacted at that revision. etcd responds only
@@ -33,18 +35,30 @@ export function compactHistory(observed: ObservedState): HealOutcome {
   const revision = scope && compactionTarget(scope);
   if (scope === undefined || revision === undefined || scope.facts.running === 'defragment') return nothing;
   const { facts, own, isAlarmed } = scope;
-  const why = `${isAlarmed ? 'a NOSPACE alarm is active' : usageText(scope)}; keeping the last ${facts.policy.emergencyRetention} revisions`;
+  const retention = retentionOf(scope);
+  const why = `${isAlarmed ? 'a NOSPACE alarm is active' : usageText(scope)}; ${retention === 0 ? 'defragmentation freed too little space, so no history is kept' : `keeping the last ${retention} revisions`}`;
   const evidence = { dataBytes: dataBytes(own), quotaBytes: facts.quotaBytes, latestRevision: own.revision };
   if (facts.heldBy !== undefined)
     return report('compactHistory/otherWork', `${why}; waiting for ${facts.heldBy}`, evidence);
   return step('compactHistory', { kind: 'compact', revision }, why, evidence);
 }
 
-function compactionTarget({ facts, own, isAlarmed }: MaintenanceScope): string | undefined {
-  const { policy, lastCompaction: last } = facts;
-  if (policy.emergencyRetention === undefined) return undefined;
+/**
+ * Returns the number of revisions to keep. etcd does not report the size of its history, so `auto` learns that the
+ * history does not fit from a defragmentation that left the file near the quota.
+ */
+function retentionOf({ facts: { policy, lastDefrag }, isAlarmed }: MaintenanceScope): number | undefined {
+  if (policy.emergencyRetention !== 'auto') return policy.emergencyRetention;
+  return isAlarmed && lastDefrag?.failed === false && lastDefrag.setbacks > 0 ? 0 : autoRevisions;
+}
+
+function compactionTarget(scope: MaintenanceScope): string | undefined {
+  const { facts, own, isAlarmed } = scope;
+  const { lastCompaction: last, lastDefrag } = facts;
+  const retention = retentionOf(scope);
+  if (retention === undefined) return undefined;
   if ((isAlarmed ? own.fileBytes : dataBytes(own)) < facts.nearBytes) return undefined;
-  const target = BigInt(own.revision) - BigInt(policy.emergencyRetention);
+  const target = BigInt(own.revision) - BigInt(retention);
   if (target < 1n) return undefined;
   if (last === undefined) return String(target);
   if (last.failed) return last.agoMs >= retryMs ? String(target) : undefined;
@@ -52,11 +66,15 @@ function compactionTarget({ facts, own, isAlarmed }: MaintenanceScope): string |
   const isDue =
     dataBytes(own) >= last.lowestBytes + progressBytes(facts) ||
     (isAlarmed && !last.wasAlarmed) ||
+    (retention === 0 && lastDefrag!.agoMs < last.agoMs) ||
     last.agoMs >= (isAlarmed ? retryMs : recompactMs);
   return isDue ? String(target) : undefined;
 }
 
-/** Disarms only NOSPACE alarms, and only when every member is below the limit that `alarm disarm` also applies. */
+/**
+ * Disarms only NOSPACE alarms, under the rule that `alarm disarm` also applies: a quorum has reported its size, and no
+ * member that responds is full.
+ */
 export function disarmNoSpace(observed: ObservedState): HealOutcome {
   const scope = maintenanceScope(observed);
   if (scope === undefined || !scope.isAlarmed || !isFirstHealthyVoter(observed)) return nothing;
@@ -68,13 +86,17 @@ export function disarmNoSpace(observed: ObservedState): HealOutcome {
   const isNear = largest >= facts.nearBytes;
   if (isNear && (isQueued || facts.running === 'compact')) return nothing;
   const why = `the largest database file takes ${sizeText(largest)} of its ${sizeText(facts.quotaBytes)} quota`;
-  const unseen = cluster.members.find(({ id }) => !facts.members.some((member) => member.id === id));
-  if (unseen !== undefined)
-    return report('disarmNoSpace/members', `${why}; ${unseen.node || unseen.id} has not reported its size`);
+  const voters = cluster.members.filter(({ role }) => role === 'voter');
+  const seen = voters.filter(({ id }) => facts.members.some((member) => member.id === id)).length;
+  if (seen < quorum(voters.length))
+    return report(
+      'disarmNoSpace/members',
+      `${why}; only ${seen} of ${voters.length} voters have reported their size`,
+    );
   if (facts.heldBy !== undefined)
     return report('disarmNoSpace/otherWork', `${why}; waiting for ${facts.heldBy}`);
-  const { lastDisarmAgoMs: agoMs = retryMs, lastDefrag } = facts;
-  const hasFreedSpace = !isNear && lastDefrag !== undefined && lastDefrag.agoMs < agoMs;
+  const { lastDisarmAgoMs: agoMs = retryMs, nearQuotaAgoMs = Number.POSITIVE_INFINITY } = facts;
+  const hasFreedSpace = !isNear && nearQuotaAgoMs < agoMs;
   if (agoMs < retryMs && !hasFreedSpace)
     return report(
       'disarmNoSpace/backoff',
@@ -95,8 +117,8 @@ export function quotaFull(observed: ObservedState): HealOutcome {
       (own.usedBytes !== undefined || facts.lastDefrag !== undefined);
   if (!isSettled || facts.running === 'compact' || facts.running === 'defragment') return nothing;
   if (compactionTarget(scope) !== undefined) return nothing;
-  const retention = facts.policy.emergencyRetention;
-  const why = `${usageText(scope)}, ${retention === undefined ? 'and the agents may not compact the history' : `counting the live keys and the last ${retention} revisions`}`;
+  const retention = retentionOf(scope);
+  const why = `${usageText(scope)}, ${retention === undefined ? 'and the agents may not compact the history' : `counting the live keys${retention === 0 ? '' : ` and the last ${retention} revisions`}`}`;
   const evidence = { dataBytes: dataBytes(own), quotaBytes: facts.quotaBytes };
   if (isScanDue(scope) && facts.running === undefined)
     return step('quotaFull', { kind: 'measurePrefixes' }, why, evidence);

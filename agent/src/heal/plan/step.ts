@@ -48,8 +48,9 @@ export type HealStep =
   /** Discard the key history before `revision`. */
   | { readonly kind: 'compact'; readonly revision: string }
   /** Transfer leadership before defragmentation. Unlike `moveLeader`, this step is not part of a repair. */
-  | { readonly kind: 'handOver'; readonly to: MemberId }
-  | { readonly kind: 'defragment' }
+  | { readonly kind: 'handOver'; readonly to: MemberId; readonly peer?: string }
+  /** `peer` names the node if the member is not the local one. */
+  | { readonly kind: 'defragment'; readonly peer?: string }
   /** Find the key prefixes that hold the most data. */
   | { readonly kind: 'measurePrefixes' };
 

@@ -8,6 +8,7 @@ import { memberSizes } from '../../cluster/core/plan/member-states.js';
 import { defragChange } from '../../operations/maintenance/defrag.js';
 import { type DefragMethod, defragWarnings } from '../../operations/maintenance/plan/defrag-rules.js';
 import type { DefragRequest } from '../../operations/maintenance/plan/plan-defrag.js';
+import { noSpaceRemedy } from '../../operations/rolling/plan/disarm-rules.js';
 import { leaderLast, withoutNodes } from '../../operations/rolling/plan/next-member.js';
 import { runChange } from '../../operations/runner/run-change.js';
 import { size } from '../output/maintenance.js';
@@ -22,6 +23,14 @@ export async function defrag(
   if (outcome.kind === 'planned')
     return planView(outcome.plan.nodes, before.members, outcome.observed.methods, outcome.notes);
   const done = outcome.kind === 'done' ? outcome.result : [];
+  const remedy = noSpaceRemedy(
+    before.members.map((member) => {
+      const afterBytes = done.find(({ node }) => node === member.node)?.afterBytes;
+      return afterBytes === undefined ? member : { ...member, fileBytes: afterBytes };
+    }),
+    outcome.observed.cluster.topology.etcd.quotaBackendBytes,
+    done.map(({ node }) => node),
+  );
   return {
     document: { kind: 'Defrag', outcome: 'done', members: done },
     table: table(
@@ -35,7 +44,7 @@ export async function defrag(
       ]),
     ),
     notes: before.alarms.some(({ type }) => type === 'NOSPACE')
-      ? [`next: ${refusals.spaceFreed().next}`]
+      ? [`next: ${(remedy ?? refusals.spaceFreed()).next}`]
       : [],
   };
 }

@@ -46,6 +46,14 @@ export async function quotaSet(context: CommandContext, { bytes, yes }: QuotaFla
   const { kind, plan } = await runChange(context, quotaChange(context, bytes), { yes });
   if (kind === 'declined') throw declined();
   const after = await (await openMaintenance(context.stateDir)).observe();
+  const bypassed = plan.kind === 'live' ? (plan.bypassed ?? []) : [];
+  const behind = after.members.filter(
+    ({ node, quotaBytes }) => bypassed.includes(node) && quotaBytes !== bytes,
+  );
+  // A member that serves with the old quota would raise the alarm again.
+  const serving = behind.find(({ healthy }) => healthy);
+  const { next } =
+    serving === undefined ? refusals.spaceFreed() : refusals.quotaNeedsAgent({ node: serving.node, bytes });
   return {
     document: {
       kind: 'QuotaSet',
@@ -55,6 +63,7 @@ export async function quotaSet(context: CommandContext, { bytes, yes }: QuotaFla
       members: memberSizes(after.members),
     },
     table: memberSizeTable(after.members),
+    exit: serving === undefined ? 'ok' : 'degraded',
     notes: [
       `also set this in your topology file: etcd: { quotaBackendBytes: ${bytes} }`,
       ...(bytes > advisedBytesMax
@@ -62,7 +71,8 @@ export async function quotaSet(context: CommandContext, { bytes, yes }: QuotaFla
             `the recommended maximum for etcd is ${size(advisedBytesMax)}; a larger database slows down snapshots and repairs`,
           ]
         : []),
-      ...(after.alarms.some(({ type }) => type === 'NOSPACE') ? [`next: ${refusals.spaceFreed().next}`] : []),
+      ...behind.map(({ node }) => `${node} was not restarted; when it is back, run this command again`),
+      ...(after.alarms.some(({ type }) => type === 'NOSPACE') ? [`next: ${next}`] : []),
     ],
   };
 }

@@ -26,7 +26,7 @@ export async function withMaintenanceHeld<T>(
       }),
   );
   try {
-    // While an agent is unreachable, the others start no defragmentation anyway.
+    // An agent that is unreachable must not delay the command.
     await briefly(holds.map(({ asked }) => asked));
     await waitForDefragmentation(context, holds);
     return await act();

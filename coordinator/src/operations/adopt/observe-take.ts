@@ -10,7 +10,7 @@ import {
   parseStoredTopology,
   readClusterRecord,
 } from '../../cluster/core/open-cluster.js';
-import { requireAgents } from '../../cluster/core/plan/require-agents.js';
+import { requireAgents, requireMaintenanceAgents } from '../../cluster/core/plan/require-agents.js';
 import { refuseOlderState } from '../../cluster/core/publish-specs.js';
 import { reachAll, runOnAllAgents } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
@@ -76,7 +76,7 @@ export async function observeTake(
     });
   refuseUnsettled(statuses);
   if (topology.maintenance !== undefined)
-    requireAgents(await agentLevels(reached), 6, 'the maintenance section');
+    requireMaintenanceAgents(await agentLevels(reached), topology.maintenance);
   if (topology.webhook !== undefined) requireAgents(await agentLevels(reached), 7, 'the webhook section');
   const taken = takenNodes(record, statuses);
   const [hosts, found] = await Promise.all([

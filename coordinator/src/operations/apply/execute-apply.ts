@@ -74,6 +74,7 @@ export async function executeApply(
     reached,
     operation,
     repairs,
+    bypassed: plan.bypassed,
     nodes: restarts,
     topology: reading.topology,
     canary: canary !== undefined && restarts.includes(canary.node) ? canary : undefined,

@@ -8,14 +8,16 @@ import { Failure } from '../../base/failure.js';
 import { quotaBytesMax } from '../../base/sizes.js';
 import { requireBootstrappedRecord } from '../../cluster/core/finished-record.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
-import { healthyMember } from '../../cluster/core/open-maintenance.js';
+import { healthyMember, openMaintenance } from '../../cluster/core/open-maintenance.js';
 import { memberSizes } from '../../cluster/core/plan/member-states.js';
 import { tuningOf } from '../../cluster/core/plan/tuning.js';
 import type { Tuning } from '../../store/state/records.js';
 import type { TopologyReading } from '../../store/topology/read.js';
 import { withQuota } from '../../store/topology/with-quota.js';
+import type { Outline } from '../runner/change.js';
 import type { ApplyChange, ApplyObserved } from './apply-change.js';
 import { applyChange } from './apply-change.js';
+import type { ApplyPlan } from './plan/apply-facts.js';
 import { quotaBytesMin } from './plan/quota-minimum.js';
 
 export function quotaChange(context: CommandContext, bytes: number): ApplyChange {
@@ -25,6 +27,7 @@ export function quotaChange(context: CommandContext, bytes: number): ApplyChange
     noRestart: false,
     canary: undefined,
     restartsPending: true,
+    setsQuota: true,
   };
   const read = async (cluster: Cluster): Promise<TopologyReading> => {
     await requireBootstrappedRecord(cluster);
@@ -39,6 +42,17 @@ export function quotaChange(context: CommandContext, bytes: number): ApplyChange
   return {
     ...change,
     action: 'quota set',
+    async observe(scope) {
+      const observed = await change.observe(scope);
+      // `apply` reads the running quota only from members that are nearly full.
+      const { members } = await (await openMaintenance(context.stateDir)).observe();
+      const { state } = observed.live!;
+      const withQuotas = state.members.map((member) => ({
+        ...member,
+        quotaBytes: members.find(({ node }) => node === member.node)?.quotaBytes,
+      }));
+      return { ...observed, live: { ...observed.live!, state: { ...state, members: withQuotas } } };
+    },
     plan(observed) {
       healthyMember(observed.live!.state);
       refuseSize(bytes);
@@ -46,13 +60,20 @@ export function quotaChange(context: CommandContext, bytes: number): ApplyChange
       return { ...change.plan(observed), leaving: observed.record!.leaving ?? [] };
     },
     outline: (plan, observed) => ({
-      ...change.outline(plan, observed),
+      ...withBypassWarning(change.outline(plan, observed), plan),
       before: {
         configuredBytes: observed.cluster.topology.etcd.quotaBackendBytes ?? null,
         members: memberSizes(observed.live!.state.members),
       },
     }),
   };
+}
+
+function withBypassWarning(outline: Outline, plan: ApplyPlan): Outline {
+  const { confirmation } = outline;
+  if (plan.kind !== 'live' || plan.bypassed === undefined || confirmation === undefined) return outline;
+  const warning = `${plan.bypassed.join(', ')} cannot be restarted now, and each restart may interrupt reads for a few seconds.`;
+  return { ...outline, confirmation: { ...confirmation, question: `${warning} ${confirmation.question}` } };
 }
 
 /**

@@ -13,7 +13,7 @@ export function restoreFailure(
   error: unknown,
   what: string,
   { prefix, source }: KeyRestoreRequest,
-  retention?: number,
+  retention?: number | 'auto',
 ): unknown {
   const failure = (why: string, advice: { readonly next: string }) =>
     new Failure({ exit: 'failed', what: `${what}: ${why}`, ...advice }, { cause: error });

@@ -9,7 +9,7 @@ import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { agentLevels, ignoreUnknownMethod } from '../../cluster/core/agent-level.js';
 import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
-import { requireAgents } from '../../cluster/core/plan/require-agents.js';
+import { requireAgents, requireMaintenanceAgents } from '../../cluster/core/plan/require-agents.js';
 import { etcdSettingsOf, tuningOf } from '../../cluster/core/plan/tuning.js';
 import { combineNodeFailures, type Reached, runOnAllAgents } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
@@ -70,7 +70,7 @@ export async function rehearse(
   if (nodeAddressesOf(topology).some(usesPlaintext))
     requireAgents(await agentLevels({ links: peers, failures: [] }), 5, 'etcd.plaintext');
   if (topology.maintenance !== undefined)
-    requireAgents(await agentLevels({ links: peers, failures: [] }), 6, 'the maintenance section');
+    requireMaintenanceAgents(await agentLevels({ links: peers, failures: [] }), topology.maintenance);
   const inherited = await refuseHarmfulSettings(stateDir, topology, names);
   return progress.phase(`Test the etcd settings on ${names.join(', ')}`, async () => {
     const lookups = await checkNames(stateDir, peers);

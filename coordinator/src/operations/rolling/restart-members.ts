@@ -30,6 +30,7 @@ import {
 } from './member-update.js';
 import { observeForQuota } from './observe-restarts.js';
 import { oneMemberAtATime } from './one-member-at-a-time.js';
+import { withoutDownNodes } from './plan/next-member.js';
 import { refuseQuota } from './plan/quota-rules.js';
 import { rebootHost } from './reboot-host.js';
 import { type RestartMember, RestartRejected, restartMember, waitUntilServing } from './restart-member.js';
@@ -52,6 +53,8 @@ export interface RestartMembers {
   readonly topology?: Topology | undefined;
   /** The nodes that can be restarted even if they are down. Defaults to all nodes. */
   readonly repairs?: readonly string[];
+  /** The nodes whose member or agent may be down. The operator has accepted that the restarts may then cost quorum. */
+  readonly bypassed?: readonly string[] | undefined;
   readonly nodes: readonly string[];
   readonly canary?: Canary | undefined;
   /** The etcd binary to switch to. `former` maps each node to its current binary, for rollback. */
@@ -121,7 +124,8 @@ class Rollout {
     this.quotaBytes = effectiveQuota((order.topology ?? stored.cluster.topology).etcd);
   }
 
-  readonly observe = (): Promise<ClusterState> => observeForQuota(this.stored, this.quotaBytes);
+  readonly observe = async (): Promise<ClusterState> =>
+    withoutDownNodes(await observeForQuota(this.stored, this.quotaBytes), this.order.bypassed ?? []);
 
   restart(members: readonly MemberState[], before: ClusterState): Promise<void> {
     const { cancellation, progress } = this.context;
@@ -193,7 +197,7 @@ class Rollout {
       generation: record.generation,
       observe: this.observe,
       clock: systemClock,
-      stopsService: nodeAddresses.length < 3,
+      stopsService: nodeAddresses.length < 3 || this.order.bypassed !== undefined,
       program: program?.sha256,
       waitForPort: () => waitForPort(nodeAddresses.find(({ name }) => name === member.node)!),
     };

@@ -29,7 +29,7 @@ test('maintenance is disabled without the section, and compaction without its ow
 
 test('the template enables maintenance, and its example window is valid', () => {
   expect(read(topologyTemplate.replace('# window:', 'window:')).maintenance).toMatchObject({
-    emergencyRetention: 1_000,
+    emergencyRetention: 'auto',
     window: { days: ['sat', 'sun'], from: '22:00', to: '04:00', timeZone: 'Europe/Berlin' },
   });
 });
@@ -48,7 +48,7 @@ test('adding or changing the section is a policy change', () => {
 
 test.each([
   ['true', 'maintenance'],
-  ['{ emergencyRetention: 1h }', 'emergencyRetention'],
+  ['{ emergencyRetention: 1h }', 'is neither auto nor'],
   ['{ emergencyRetention: 0 }', 'emergencyRetention'],
   ['{ emergencyRetension: 1000 }', 'emergencyRetension'],
   ['{ minReclaimablePercent: 0.5 }', 'minReclaimablePercent'],
@@ -58,7 +58,7 @@ test.each([
   ['{ window: { from: "22:00", to: "22:00" } }', 'window.to'],
   ['{ window: { from: 2, to: "04:00" } }', 'window.from'],
   ['{ window: { from: "22:00", to: "04:00", days: [] } }', 'window.days'],
-  ['{ window: { from: "22:00", to: "04:00", days: [Sunday] } }', 'window.days'],
+  ['{ window: { from: "22:00", to: "04:00", days: [Sundae] } }', 'window.days'],
   ['{ window: { from: "22:00", to: "04:00", timeZone: Europe/Berlim } }', 'window.timeZone'],
   ['{ window: { from: "22:00", to: "04:00", timeZone: "+02:00" } }', 'window.timeZone'],
 ])('maintenance: %s is rejected, naming %s', (section, key) => {
@@ -70,4 +70,13 @@ test.each([
   ['[mon, mon, tue, wed, thu, fri, sat, sun]', 'at most once'],
 ])('the error for the days %s says how to correct them', (days, advice) => {
   expect(problems(`{ window: { from: "22:00", to: "04:00", days: ${days} } }`)).toContain(advice);
+});
+
+test.each([
+  ['1000', 1_000],
+  ['"1000"', 1_000],
+  ['auto', 'auto'],
+  ['Auto', 'auto'],
+])('emergencyRetention: %s is accepted', (text, value) => {
+  expect(withSection(`{ emergencyRetention: ${text} }`).maintenance?.emergencyRetention).toBe(value);
 });

@@ -52,6 +52,9 @@ const windowSchema = z
     error: 'must differ from the start of the window; for whole days, set both times to "00:00"',
   });
 
+const notRetention =
+  'is neither auto nor a number of revisions from 1 to 1000000000; to disable emergency compaction, remove the key';
+
 export const maintenanceSchema = z
   .strictObject({
     minReclaimableBytes: size({ min: policy.minReclaimableBytes.unwrap().minValue!, example: '100MiB' })
@@ -68,13 +71,15 @@ export const maintenanceSchema = z
       .describe(
         'When routine defragmentation may start. If omitted: at any time, but never with fewer than three members.',
       ),
-    emergencyRetention: wholeNumber(
-      policy.emergencyRetention.unwrap(),
-      'is not a number of revisions from 1 to 1000000000, such as 1000; to disable emergency compaction, remove the key',
-    )
+    emergencyRetention: z
+      .union(
+        [wholeNumber(policy.emergencyRetention.unwrap().options[0], notRetention), z.literal('auto')],
+        notRetention,
+      )
+      .meta({ range: '`auto`, or 1 to 1000000000' })
       .optional()
       .describe(
-        'Revisions of history to keep when the database is near its quota. Limits data restore --revision. If omitted, the agents never compact.',
+        'Revisions of history to keep when the database is near its quota. auto keeps 1000, or none if they fill the quota. Limits data restore --revision. If omitted, the agents never compact.',
       ),
   })
   .optional();

@@ -77,7 +77,7 @@ snapshots:
 maintenance:
   minReclaimableBytes: 100MiB        # defragment a member once this much space can be reclaimed,
   minReclaimablePercent: 50          # provided that it is at least this share of the database file
-  emergencyRetention: 1000           # near the quota, discard all history but this many revisions; remove to never compact
+  emergencyRetention: auto           # near the quota, keep 1000 revisions, or none if they fill it; remove to never compact
   # Restrict routine defragmentation to a window. Clusters of one or two members need one.
   # window: { days: [sat, sun], from: "22:00", to: "04:00", timeZone: Europe/Berlin }
 

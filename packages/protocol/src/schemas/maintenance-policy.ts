@@ -23,7 +23,10 @@ export const maintenancePolicySchema = z.strictObject({
     .default(100 * 1024 ** 2),
   minReclaimablePercent: z.int().min(1).max(99).default(50),
   window: windowSchema.optional(),
-  /** The number of revisions that an emergency compaction keeps. If omitted, the agents never compact. */
-  emergencyRetention: z.int().min(1).max(1e9).optional(),
+  /**
+   * The number of revisions that an emergency compaction keeps. If omitted, the agents never compact. `auto` keeps 1000
+   * unless they fill the quota, and requires agent level 8.
+   */
+  emergencyRetention: z.union([z.int().min(1).max(1e9), z.literal('auto')]).optional(),
 });
 export type MaintenancePolicy = z.infer<typeof maintenancePolicySchema>;

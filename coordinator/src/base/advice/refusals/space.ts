@@ -48,6 +48,10 @@ export const spaceRefusals = {
   }),
   /** Advice shown when a running member's quota does not match the configuration. `bytes` is the configured quota. */
   otherQuotaRuns: ({ bytes }: { bytes: number }) => ({ next: `${coordinator()} quota set ${bytes}` }),
+  /** Advice shown when a member keeps serving with its old quota because its agent is unreachable. */
+  quotaNeedsAgent: ({ node, bytes }: { node: string; bytes: number }) => ({
+    next: `on ${node}: systemctl restart etcd-agent; then ${coordinator()} quota set ${bytes}`,
+  }),
   noSuchQuota: () => ({ next: `${coordinator()} quota set 8GiB` }),
   noSuchRevision: () => ({ next: `${coordinator()} compact, optionally with --revision N` }),
   maybeCompacted: ({ revision }: { revision: string }) => ({

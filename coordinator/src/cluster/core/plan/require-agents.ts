@@ -1,4 +1,5 @@
 /** Checks that the agent versions support a planned change. */
+import type { MaintenancePolicy } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 
@@ -14,4 +15,13 @@ export function requireAgents(levels: ReadonlyMap<string, number>, needed: numbe
       what: `${change} requires a newer etcd-agent on ${nodes.join(', ')}`,
       ...refusals.agentsTooOld(),
     });
+}
+
+/** Throws Failure if any agent would reject a spec with this `maintenance` section. */
+export function requireMaintenanceAgents(
+  levels: ReadonlyMap<string, number>,
+  { emergencyRetention }: Pick<MaintenancePolicy, 'emergencyRetention'>,
+): void {
+  requireAgents(levels, 6, 'the maintenance section');
+  if (emergencyRetention === 'auto') requireAgents(levels, 8, 'maintenance.emergencyRetention: auto');
 }

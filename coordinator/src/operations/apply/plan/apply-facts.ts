@@ -23,6 +23,8 @@ export interface ApplyRequest {
    * because no operator is present to confirm the restarts.
    */
   readonly restartsPending: boolean;
+  /** True for `quota set`, which also restarts the members that are running with another quota. */
+  readonly setsQuota?: boolean;
 }
 
 export interface ApplyFacts {
@@ -71,6 +73,8 @@ export interface LivePlan {
   readonly restarts: readonly string[];
   /** The members in `restarts` that are currently down. */
   readonly repairs: readonly string[];
+  /** Members that are not restarted and do not block the restarts. See `bypassedNodes`. */
+  readonly bypassed?: readonly string[];
   readonly removeLast: readonly string[];
   /** Nodes whose hosts were rebuilt with different addresses. */
   readonly rebuilt: readonly NodeAddress[];

@@ -3,17 +3,18 @@ import { checkCompaction, effectiveQuota } from '@etcd-agent/etcd';
 import { timeText } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
-import { requireAgents } from '../../../cluster/core/plan/require-agents.js';
+import { requireAgents, requireMaintenanceAgents } from '../../../cluster/core/plan/require-agents.js';
 import { sameTuning, tuningOf, tuningOfNode } from '../../../cluster/core/plan/tuning.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import { differences } from '../../../store/topology/differences.js';
 import { type NodeAddress, nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import { addedNodes, changesByName } from '../../../store/topology/node-changes.js';
 import { checkRestarts } from '../../rolling/plan/check-restarts.js';
-import { withoutNodes as withoutMembers } from '../../rolling/plan/next-member.js';
+import { withoutDownNodes, withoutNodes as withoutMembers } from '../../rolling/plan/next-member.js';
 import { refuseQuota } from '../../rolling/plan/quota-rules.js';
 import type { ApplyFacts, ApplyPlan, ApplyRequest, LiveFacts } from './apply-facts.js';
 import { refuseDisjointSuites } from './cipher-rollout.js';
+import { bypassedNodes } from './plan-bypass.js';
 import { hardeningSteps, planHardening, refuseAddedSettings, refuseHardeningWith } from './plan-hardening.js';
 import { planMoves } from './plan-moves.js';
 import { checkPlaintext } from './plan-plaintext.js';
@@ -44,7 +45,7 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   const changes = changesByName(cluster.topology, target);
   refuseUnknownNames(request, facts, record);
   refuseChanges(changes, record, { file, leaving: [...request.remove, ...(record.leaving ?? [])] });
-  if (target.maintenance !== undefined) requireAgents(live.levels, 6, 'the maintenance section');
+  if (target.maintenance !== undefined) requireMaintenanceAgents(live.levels, target.maintenance);
   if (target.webhook !== undefined) requireAgents(live.levels, 7, 'the webhook section');
   const moves = planMoves(request, facts, record, live);
   checkPlaintext(cluster.nodeAddresses, nodeAddressesOf(target), live, request.disconnectClients === true);
@@ -67,13 +68,20 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   const staying = live.state.members.map(({ node }) => node).filter(inTarget);
   const changesNodes = isJoining || dropped.length > 0;
   const hardening = planHardening(cluster.topology, target, { file, changesNodes, nodes: staying }, live);
-  const differing = staying.filter(
+  const quotaBytes = effectiveQuota(target.etcd);
+  const setsQuota = request.setsQuota === true;
+  const bypassed = bypassedNodes(live, setsQuota && quotaBytes >= effectiveQuota(cluster.topology.etcd));
+  const present = staying.filter((node) => !bypassed.includes(node));
+  const runsOtherQuota = (name: string) =>
+    live.state.members.some((each) => each.node === name && (each.quotaBytes ?? quotaBytes) !== quotaBytes);
+  const differing = present.filter(
     (node) =>
+      (setsQuota && runsOtherQuota(node)) ||
       Boolean(hardening?.drops.length) ||
       moves.moving.includes(node) ||
       !sameTuning(tuningOfNode(cluster.topology, record, node), tuningOf(target)),
   );
-  const waiting = staying.filter((node) => differing.includes(node) || isUnfinished(node, record, live));
+  const waiting = present.filter((node) => differing.includes(node) || isUnfinished(node, record, live));
   const mayRestart =
     !request.noRestart && added.length === 0 && (differing.length > 0 || request.restartsPending);
   // If quorum is lost, restart only the reachable members, so that an unreachable host does not block recovery.
@@ -82,7 +90,6 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   const restarts = mayRestart ? waiting.filter((node) => !isRescue || live.agents.has(node)) : [];
 
   const what = 'the members cannot be reconfigured now';
-  const quotaBytes = effectiveQuota(target.etcd);
   if (differing.length > 0 && target.etcd.options !== undefined)
     requireAgents(live.levels, 2, 'etcd.options');
   if (differing.length > 0 && !isRescue) refuseDisjointSuites(cluster.topology, target, record, live.agents);
@@ -92,7 +99,11 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
     what,
   );
   const repairs = checkRestarts(
-    { ...live, state: withoutMembers(live.state, removals.removeFirst) },
+    {
+      ...live,
+      state: withoutDownNodes(withoutMembers(live.state, removals.removeFirst), bypassed),
+      silent: live.silent.filter(({ nodeAddress }) => !bypassed.includes(nodeAddress.name)),
+    },
     { nodes: restarts, changed: restarts, quotaBytes, what },
   );
   const unrehearsed = live.silent.find(
@@ -108,6 +119,7 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
     waiting,
     restarts,
     repairs,
+    ...(bypassed.length === 0 ? {} : { bypassed }),
     rebuilt: moves.rebuilt,
     joining: [...added, ...moves.corrected],
     dropped: dropped

@@ -43,6 +43,12 @@ export function withoutNodes(
   };
 }
 
+/** Like `withoutNodes`, but keeps the members that are healthy. */
+export function withoutDownNodes(state: ClusterState, nodes: readonly string[]): ClusterState {
+  const isDown = (name: string) => state.members.some(({ node, healthy }) => node === name && !healthy);
+  return withoutNodes(state, nodes.filter(isDown));
+}
+
 export interface NextMember {
   readonly member: MemberState;
   /** The member that takes over leadership. Undefined if `member` is not the leader or there is no candidate. */

@@ -1,0 +1,13 @@
+/** Decides which members `quota set` leaves out. */
+import type { LiveFacts } from './apply-facts.js';
+
+/**
+ * Returns the members that are down or have no reachable agent, if the others may restart without them. That is the
+ * case during a NOSPACE alarm: a restart may interrupt reads for a few seconds, but refusing would keep writes stopped.
+ */
+export function bypassedNodes({ state, agents, levels }: LiveFacts, raisesQuota: boolean): string[] {
+  const isFull = state.alarms.some(({ type }) => type === 'NOSPACE');
+  // Older agents refuse such a restart.
+  if (!raisesQuota || !isFull || [...levels.values()].some((level) => level < 8)) return [];
+  return state.members.filter(({ node, healthy }) => !healthy || !agents.has(node)).map(({ node }) => node);
+}
