@@ -117,7 +117,7 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   },
   startedDuringCopy: {
     breaks: ['I18'],
-    from: 0,
+    from: 39,
     plant: lying((observed) =>
       observed.service.kind === 'inactive'
         ? {
