@@ -13,7 +13,7 @@ import type { AgentRow, RewrittenFileRow, StatusFacts } from './gather.js';
 import { type HardeningItem, hardeningItems } from './hardening.js';
 import { leaderOf, type MemberRow, memberRows } from './members.js';
 import { reachabilityRows } from './reachability.js';
-import { scheduledSnapshots } from './scheduled-snapshots.js';
+import { missedRestore, scheduledSnapshots } from './scheduled-snapshots.js';
 import type { Trust } from './trust.js';
 import { diagnoseTrust, remedyFor } from './trust.js';
 import { isPartlyApplied } from './unfinished-change.js';
@@ -92,7 +92,8 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     rotation: facts.rotation,
     at: facts.at,
   });
-  const snapshots = scheduledSnapshots(topology.snapshots, agents.views, facts.scheduleHistory);
+  const currentViews = agents.views.filter((view) => !missedRestore(view, record));
+  const snapshots = scheduledSnapshots(topology.snapshots, currentViews, facts.scheduleHistory);
   const uploads = uploadedSnapshots(topology.snapshots, facts.uploads);
   const unwell = [
     ...missing,

@@ -34,7 +34,7 @@ export async function uploadFacts(
   cluster: Cluster,
   record: ClusterRecord | undefined,
   reported: readonly AgentUploads[],
-  views: readonly PeerView[] = [],
+  views: readonly PeerView[],
 ): Promise<UploadFacts | undefined> {
   const settings = cluster.topology.snapshots?.s3;
   if (settings === undefined) return undefined;

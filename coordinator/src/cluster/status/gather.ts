@@ -27,6 +27,7 @@ import { type Cluster, readClusterRecord } from '../core/open-cluster.js';
 import { withPeerErrors } from '../core/peer-tls.js';
 import { findMemberEntry } from '../core/plan/member-entry.js';
 import { type ClusterView, viewCluster } from '../core/probe-members.js';
+import { nodeFailure } from '../link/dial-error.js';
 import { OutdatedCa } from '../link/missed-rotation.js';
 import { caKeyFilesOn, markAdopted } from './adopted-certificates.js';
 import { agentUploads, uploadFacts } from './gather-uploads.js';
@@ -116,7 +117,7 @@ export async function gatherStatus(cluster: Cluster): Promise<StatusFacts> {
       scheduleHistory(cluster, record, agents.views),
     ),
     v2: agents.adopted && (await recent('v2', () => v2Usage(cluster, observed))),
-    uploads: await uploadFacts(cluster, record, agents.uploads ?? []),
+    uploads: await uploadFacts(cluster, record, agents.uploads ?? [], agents.views),
     webhook: record && (await webhookDeliveries(cluster, wanted, agents.webhooks ?? [])),
     at: new Date(),
     rotation,
@@ -220,7 +221,7 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
   const s3 = topology.snapshots?.s3;
   const adopted = await readAdoptedPki(state);
   const keyFiles = new Map<string, readonly string[]>();
-  for (const { nodeAddress, failure } of failures) snapshots.set(nodeAddress.name, failure.parts.what);
+  const failed = [...failures];
   await Promise.all(
     links.map(async (link) => {
       const { name } = link.nodeAddress;
@@ -245,12 +246,13 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
         if (webhook !== undefined) webhooks.push(webhook);
         if (changed !== undefined) rewritten.set(name, changed.files);
       } catch (error) {
-        snapshots.set(name, (error as Error).message);
+        failed.push({ nodeAddress: link.nodeAddress, failure: nodeFailure(link.nodeAddress, error) });
       } finally {
         link.close();
       }
     }),
   );
+  for (const { nodeAddress, failure } of failed) snapshots.set(nodeAddress.name, failure.parts.what);
   const rows = nodeAddresses.map(({ name, address, agentPort }): AgentRow => {
     const seen = snapshots.get(name)!;
     const at = `${address.includes(':') ? `[${address}]` : address}:${agentPort}`;
@@ -273,7 +275,7 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
       : seen.certificates.map((each) => markAdopted({ node: name, ...each }, adopted));
   });
   const waiting = [...snapshots.values()].flatMap((seen) => (typeof seen === 'string' ? [] : seen.waiting));
-  const notes = failures.flatMap(
+  const notes = failed.flatMap(
     ({
       nodeAddress,
       failure: {
