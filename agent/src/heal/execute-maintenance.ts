@@ -172,7 +172,10 @@ async function defragmentOnline(act: HealStepContext, own: MemberSpace): Promise
 }
 
 /** Defragments another node's member through etcd's API, and returns the new file size. */
-function defragmentPeer(act: HealStepContext, member: MemberSpace): Promise<number> {
+async function defragmentPeer(act: HealStepContext, member: MemberSpace): Promise<number> {
+  const pause = `clients of ${member.node} pause during its defragmentation, because its agent does not respond`;
+  const warnings = [pause, ...onlineDefragRisks(member.version, false)];
+  await act.events.record('waiting', 'defragment', warnings.join('; '));
   return withClient(act.host, connectionTo(act, member.node), async (client) => {
     act.stillFresh();
     await client.defragment(defragMsMax(member));
