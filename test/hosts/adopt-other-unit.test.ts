@@ -35,6 +35,7 @@ function adoptOtherUnit(lab: Lab): void {
   test('the members run as etcd3.service', async () => {
     cluster = { ...(await kubespray(lab)), dataDirs: ['/var/lib/etcd', '/mnt/wal'] };
     const convert = `systemctl disable --now etcd; mv etcd.service etcd3.service
+      sed -i '/^.Unit.$/a Conflicts=etcd.service' etcd3.service
       mkdir /mnt/wal; mount -t tmpfs wal /mnt/wal; mv /var/lib/etcd-wal /mnt/wal/etcd
       sed -i s,/var/lib/etcd-wal,/mnt/wal/etcd, /etc/etcd.env; systemctl enable etcd3; systemctl start --no-block etcd3`;
     await onAll(lab, (host) => units(host, convert));
@@ -104,7 +105,8 @@ function adoptOtherUnit(lab: Lab): void {
   test('after finish, the previous unit cannot start, and a replaced member keeps its WAL disk', async () => {
     await adopt(0, 'take');
     await coordinator(0, 'adopt', 'finish', '--yes');
-    await first.must('systemctl', 'enable', '--now', 'etcd3');
+    for (const verb of ['enable', 'restart'])
+      expect((await first.run('systemctl', verb, 'etcd3')).stderr).toContain('masked');
     expect(await first.must('ps', '-C', 'etcd', '-o', 'user=')).toBe('etcd');
     await coordinator(0, 'state', 'refresh');
     await coordinator(0, 'bootstrap', '--yes');

@@ -16,7 +16,7 @@ import { adoptionDirectory, readTakeover, saveTakeover, type TakeoverJournal } f
 import { currentTakeover, previousSpec } from './managed-member.js';
 import { savePath } from './saved-paths.js';
 import { forgetCertificates, switchBack, whyNotSwitchBack } from './switch-back.js';
-import { beginTakeover, blockLauncher, switchOver } from './switch-over.js';
+import { beginTakeover, blockLauncher, maskReplacedUnits, switchOver } from './switch-over.js';
 import { type AdoptionSystem, linuxAdoptionSystem } from './system.js';
 import { waitUntilServing } from './wait-until-serving.js';
 
@@ -37,7 +37,10 @@ export class Adoption {
   async recover(): Promise<void> {
     const { host } = this;
     const journal = await readTakeover(host);
-    if (journal?.stage !== 'switching' && journal?.stage !== 'undoing') return;
+    if (journal?.stage !== 'switching' && journal?.stage !== 'undoing')
+      return maskReplacedUnits(host, this.system).catch((error: unknown) =>
+        host.log.warn({ err: error }, 'cannot mask the previous etcd unit'),
+      );
     try {
       await this.task.run('restoring the previous etcd', () => switchBack(host, this.system, journal));
       host.log.warn('restored the previous etcd configuration after an unfinished takeover');

@@ -17,6 +17,7 @@ import {
   adoptionDirectory,
   type Launcher,
   readTakeover,
+  replacedLaunchers,
   saveTakeover,
   type TakeoverJournal,
 } from './journal.js';
@@ -28,6 +29,8 @@ import {
   blockerPath,
   blockUnit,
   conflictingDropIns,
+  isMasked,
+  maskPath,
   otherUnit,
   ownUnitPaths,
   unitLinks,
@@ -139,10 +142,35 @@ export async function blockLauncher(
   await system.reload();
 }
 
+/** Masks the previous units that an older agent blocked only with a condition. */
+export async function maskReplacedUnits(host: AgentHost, system: AdoptionSystem): Promise<void> {
+  const units = system.unitDirectory;
+  if (units === undefined) return;
+  for (const launcher of await replacedLaunchers(host)) {
+    const other = otherUnit(launcher);
+    if (other === undefined || (await isMasked(host.files, units, other))) continue;
+    await addMaskToJournal(host, units, other);
+    await blockLauncher(host, system, launcher);
+  }
+}
+
+/** Lets `switchBack` remove the mask, even after a downgrade of the agent. */
+async function addMaskToJournal(host: AgentHost, units: string, unit: string): Promise<void> {
+  const journal = await readTakeover(host);
+  const mask = maskPath(units, unit);
+  if (journal === undefined || otherUnit(journal.launcher) !== unit) return;
+  if (journal.saved.some(({ path }) => path === mask)) return;
+  const added = [await savePath(host, dirname(mask)), await savePath(host, mask)];
+  await saveTakeover(host, { ...journal, saved: [...added, ...journal.saved] });
+}
+
 async function unitPaths({ files }: AgentHost, units: string, launcher: Launcher): Promise<string[]> {
   const other = otherUnit(launcher);
   return [
-    ...(other === undefined ? [] : [dirname(blockerPath(units, other)), blockerPath(units, other)]),
+    ...(other === undefined ? [] : [maskPath(units, other), blockerPath(units, other)]).flatMap((path) => [
+      dirname(path),
+      path,
+    ]),
     ...(other === undefined ? [] : await unitLinks(files, units, other)),
     ...ownUnitPaths(units),
     ...(await unitLinks(files, units, ownUnit)),

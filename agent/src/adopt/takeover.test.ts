@@ -1,4 +1,4 @@
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, readlinkSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Mutex } from '../host/mutex.js';
@@ -7,7 +7,7 @@ import { installPems } from '../member/etcd-files.js';
 import { isWalMisplaced } from '../member/move-wal.js';
 import { walPathOf } from '../member/wal-links.js';
 import { Adoption } from './adoption.js';
-import { backupOf, saveTakeover } from './journal.js';
+import { backupOf, readTakeover, saveTakeover } from './journal.js';
 import { beginTakeover, switchOver } from './switch-over.js';
 import { etcdUser, FakeHost, type Layout, segment } from './testing/fake-host.js';
 
@@ -130,6 +130,24 @@ test('only drop-ins that set etcd options are moved aside', async () => {
   await take(fake);
   const names = await fake.agent().host.files.list(fake.path(`${units}/etcd.service.d`));
   expect(names.filter((name) => !name.includes('etcd-agent'))).toEqual(['priority.conf']);
+});
+
+test('a unit that an older agent only blocked is masked at startup, and undo removes the mask', async () => {
+  const fake = fakeHost(layouts['another unit with a separate WAL, next to a masked etcd.service']);
+  const original = fake.footprint();
+  await take(fake);
+  const { host } = fake.agent();
+  const masks = fake.path(`${units}.control`);
+  const journal = (await readTakeover(host))!;
+  await saveTakeover(host, {
+    ...journal,
+    saved: journal.saved.filter(({ path }) => !path.startsWith(masks)),
+  });
+  rmSync(masks, { recursive: true });
+  await adoptionOf(fake).recover();
+  expect(readlinkSync(join(masks, 'etcd3.service'))).toBe('/dev/null');
+  await adoptionOf(fake).undo(loops);
+  expect([fake.running, fake.footprint()]).toEqual(['previous', original]);
 });
 
 test('undo is refused without a WAL, and leaves the agent in control', async () => {

@@ -28,7 +28,15 @@ export function blockerPath(units: string, unit: string): string {
   return join(units, `${unit}.d`, 'zz-replaced-by-etcd-agent.conf');
 }
 
-/** Disables a unit and adds a condition that always fails. Masking is impossible for a unit file in /etc. */
+/** systemd searches this directory before `units`, so a mask in it also hides a unit file in /etc/systemd/system. */
+export function maskPath(units: string, unit: string): string {
+  return join(`${units}.control`, unit);
+}
+
+/**
+ * Masks and disables a unit. A failing condition is not enough, because systemd applies dependencies such as
+ * `Conflicts=etcd.service` before it checks conditions. The condition remains in effect if the mask is removed.
+ */
 export async function blockUnit(files: Files, units: string, unit: string): Promise<void> {
   const path = blockerPath(units, unit);
   if (!(await files.exists(dirname(path)))) await files.makeDirectory(dirname(path), { mode: 0o755 });
@@ -38,7 +46,14 @@ export async function blockUnit(files: Files, units: string, unit: string): Prom
     'ConditionPathExists=!/',
   ];
   await files.writeAtomic(path, `${lines.join('\n')}\n`, { mode: 0o644 });
+  const mask = maskPath(units, unit);
+  if (!(await files.exists(dirname(mask)))) await files.makeDirectory(dirname(mask), { mode: 0o755 });
+  await files.writeLink(mask, '/dev/null');
   for (const link of await unitLinks(files, units, unit)) await files.remove(link);
+}
+
+export async function isMasked(files: Files, units: string, unit: string): Promise<boolean> {
+  return (await files.readLink(maskPath(units, unit))) === '/dev/null';
 }
 
 /** Returns the symlinks that enable, alias or mask a unit. */

@@ -1,12 +1,12 @@
 /**
  * Keeps the launcher that `adopt take` replaced from starting a second etcd. Configuration management can put a static
- * pod manifest back, or delete the drop-in that blocks a unit other than etcd.service.
+ * pod manifest back, or delete the drop-in or the mask that blocks a unit other than etcd.service.
  */
 import { createHash } from 'node:crypto';
 import { type Launcher, replacedLaunchers } from '../adopt/journal.js';
 import { blockLauncher } from '../adopt/switch-over.js';
 import type { AdoptionSystem } from '../adopt/system.js';
-import { blockerPath, otherUnit } from '../adopt/unit-files.js';
+import { blockerPath, isMasked, maskPath, otherUnit } from '../adopt/unit-files.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { copyBytesMax, keepCopy } from './foreign-copies.js';
 import type { FileChange } from './plan/rewrite-events.js';
@@ -47,6 +47,8 @@ export class PreviousLaunchers {
         launcher.kind === 'staticPod' ? launcher.manifest : unit && blockerPath(system.unitDirectory!, unit);
       if (path !== undefined && (await host.files.exists(path)) === (launcher.kind === 'staticPod'))
         found.push({ launcher, path });
+      else if (unit !== undefined && !(await isMasked(host.files, system.unitDirectory!, unit)))
+        found.push({ launcher, path: maskPath(system.unitDirectory!, unit) });
     }
     // `adopt undo` changes the journal before it restores the launcher, so a second read rules out that race.
     return found.length > 0 && (await replacedLaunchers(host)).length === 0 ? [] : found;
