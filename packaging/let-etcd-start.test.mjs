@@ -39,20 +39,28 @@ function settings(text) {
   return text.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
 }
 
-/** A condition of the unit, and the same for a systemd that does not ask those again when it restarts etcd. */
-const isClearanceCondition = (line) => /^(ConditionPathExists=\/|ExecCondition=.*clear%%ed)/.test(line);
+const isClearanceCondition = (line) => line.includes('clear%%ed');
 
 test('of a cleared disk the condition goes, and nothing else: an empty directory still stops a start', () => {
   writeFileSync(dropIn, written());
   writeFileSync(clearance, '');
-  expect(settings(written()).filter(isClearanceCondition)).toHaveLength(2);
+  expect(settings(written()).filter(isClearanceCondition)).toHaveLength(5);
   expect(remove(false)).toContain('etcd starts without an agent');
   const after = readFileSync(dropIn, 'utf8');
   expect(settings(after)).toEqual(settings(written()).filter((line) => !isClearanceCondition(line)));
-  expect(after).toMatch(/^ConditionPathExistsGlob=\|.*\/wal\/\*\.wal$/m);
-  expect(after).toMatch(/^ExecCondition=.*\/wal"\/\*\.wal;.*may-start-empty"'$/m);
+  expect(after).toMatch(/^ExecStartPre=\+.*\/wal"\/\*\.wal;.*may-start-empty"/m);
   // Still known as the agent's own, for the agent that may come back.
   expect(after.split('\n')[0]).toBe(written().split('\n')[0]);
+});
+
+test("an older agent's drop-in loses its conditions too", () => {
+  const path = clearance.replace('%', '%%');
+  const kept = ['[Unit]', 'ConditionPathExists=|/run/etcd-agent/may-start-empty'];
+  const removed = [`ConditionPathExists=${path}`, `ExecCondition=+/bin/sh -c '{ read -r boot; } <"${path}"'`];
+  writeFileSync(dropIn, ['# Written by etcd-agent', ...kept, ...removed, ''].join('\n'));
+  writeFileSync(clearance, '');
+  remove(false);
+  expect(settings(readFileSync(dropIn, 'utf8'))).toEqual(kept);
 });
 
 test('the same where etcd runs', () => {
@@ -72,7 +80,7 @@ test('where etcd neither runs nor is cleared it stays held, and the way out is p
 test('without a drop-in, or without the condition in it, nothing is touched', () => {
   expect(remove(false)).toBe('');
   expect(readdirSync(folder)).toEqual([]);
-  writeFileSync(dropIn, written().replace(/^ConditionPathExists=\/.*\n/m, ''));
+  writeFileSync(dropIn, written().replace(/^# BEGIN.*^# END.*?\n/ms, ''));
   const before = readFileSync(dropIn, 'utf8');
   expect(remove(true)).toBe('');
   expect(readFileSync(dropIn, 'utf8')).toBe(before);

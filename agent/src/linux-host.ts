@@ -34,6 +34,7 @@ import { ensureReserve, withReserve } from './host/reserved-space.js';
 import { Store } from './host/store.js';
 import { installedEtcd } from './member/installed-version.js';
 import { scanLargestPrefixes } from './member/largest-prefixes.js';
+import { withPlannedStops } from './member/planned-stops.js';
 import { ManagedFiles } from './rewrites/managed-files.js';
 import { openPeerLinks } from './rpc/peer-links.js';
 import { withLabels } from './selinux/label-directories.js';
@@ -121,12 +122,16 @@ async function openServices(
   files: Files,
   log: Logger,
 ): Promise<ServiceManager> {
-  return kind === 'systemd'
-    ? withLabels(systemdServices({ files }), { files, paths: pathsOf(config), log })
-    : openProcessServices({
-        stateFile: pathsOf(config).processState,
-        logger: log.child({ part: 'supervisor' }),
-      });
+  const paths = pathsOf(config);
+  const markers = { diskVerifiedFile: paths.diskVerified, firstStartPermitFile: paths.firstStartPermit };
+  return withPlannedStops(
+    kind === 'systemd'
+      ? withLabels(systemdServices({ files, markers }), { files, paths, log })
+      : await openProcessServices({
+          stateFile: paths.processState,
+          logger: log.child({ part: 'supervisor' }),
+        }),
+  );
 }
 
 // Detects systemd with the check documented in sd_booted(3).

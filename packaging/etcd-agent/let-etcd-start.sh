@@ -1,11 +1,12 @@
-# etcd's drop-in requires the agent to verify the disk after every boot and every time etcd stops. Remove that condition
+# etcd's drop-in requires the agent to verify the disk after every boot. Remove that condition
 # so that etcd can start without an agent, but keep the guard against starting on an empty data directory. A reinstalled
 # agent restores the condition when it starts.
 let_etcd_start() {
     umask 022
     dropin=/etc/systemd/system/etcd.service.d/zz-etcd-agent.conf
     test -f "$dropin" || return 0
-    clearance=$(sed -n 's|^ConditionPathExists=\(/.*\)$|\1|p' "$dropin" | sed 's|%%|%|g')
+    # An older agent may have written the drop-in with a condition instead of the BEGIN and END lines.
+    clearance=$(sed -n -e 's|^# BEGIN disk verification: ||p' -e '\|^ConditionPathExists=/|{s|%%|%|g;s|^[^=]*=||p;}' "$dropin")
     test -n "$clearance" || return 0
     # If etcd is stopped and the disk is unverified, its data may be stale. Leave the decision to the operator.
     target=$dropin
@@ -13,10 +14,10 @@ let_etcd_start() {
         target=$dropin.without-agent
     fi
     note='# Disk verification is disabled because the etcd-agent package was removed.'
-    # Each comment has two patterns, because an older agent may have written the drop-in with different wording.
     {
         sed -n 1p "$dropin" && echo "$note" &&
-            sed -e 1d -e '\|^# The agent makes this|d' -e '\|^ConditionPathExists=/|d' \
+            sed -e 1d -e '/^# BEGIN disk verification/,/^# END disk verification/d' \
+                -e '\|^# The agent makes this|d' -e '\|^ConditionPathExists=/|d' \
                 -e '\|^# The agent creates this file|d' -e '\|^# Check that the write-ahead log|d' \
                 -e '\|^# And the log must be|d' -e '\|^ExecCondition=.*read -r boot|d' "$dropin"
     } >"$dropin.new" && sync "$dropin.new" && mv "$dropin.new" "$target" && sync "${target%/*}" || return 1

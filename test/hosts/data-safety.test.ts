@@ -14,7 +14,7 @@ import { fromPackage, type Host } from './lab/host.js';
 import type { Lab } from './lab/lab.js';
 import { enrol, eventsSince, initialise, listening, whole } from './lab/operator.js';
 import { checkout, type HostName, runDir } from './lab/places.js';
-import { another, mainPid, property } from './lab/services.js';
+import { another, expectRefused, mainPid, property } from './lab/services.js';
 import { story } from './lab/story.js';
 
 const dataDir = '/var/lib/etcd/default.etcd';
@@ -217,7 +217,7 @@ function tell(lab: Lab): void {
       expect(await property(etcd2, 'etcd', 'ExecMainStartTimestampMonotonic'), 'started since the boot').toBe(
         '0',
       );
-      expect(await property(etcd2, 'etcd', 'ConditionResult')).toBe('no');
+      await expectRefused(etcd2);
       await coordinator(0, 'restore', '--resume');
       await recorded(etcd2, atMs, 'finishRepair');
       await whole(lab);

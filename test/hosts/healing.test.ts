@@ -115,9 +115,6 @@ function tell(lab: Lab): void {
           'StartLimitIntervalSec=60',
           'StartLimitBurst=3',
           'ConditionPathExists=',
-          `ConditionPathExists=${clearance}`,
-          `ConditionPathExistsGlob=|${dataDir}/member/wal/*.wal`,
-          `ConditionPathExists=|${permit}`,
           'Type=notify',
           // Whatever another unit has of these goes; ours of two of them come below.
           ...[
@@ -133,8 +130,10 @@ function tell(lab: Lab): void {
           expect.stringMatching(/^UnsetEnvironment=.*https_proxy/),
           expect.stringMatching(/^UnsetEnvironment=.*ETCD_CONFIG_FILE/),
           'DynamicUser=no',
-          expect.stringMatching(`^ExecCondition=.*"${dataDir}/member/wal"/.*"${permit}"'$`),
-          expect.stringMatching(`^ExecCondition=.*"${clearance}"`),
+          expect.stringMatching(`^ExecStartPre=\\+.*"${dataDir}/member/wal"/.*"${permit}"`),
+          ...['ExecCondition', 'ExecStartPre', 'ExecStartPre', 'ExecStop', 'ExecStopPost'].map((hook) =>
+            expect.stringMatching(`^${hook}=.*"${clearance}"`),
+          ),
           expect.stringMatching(/^ExecStartPre=-\+\/bin\/sh -c '.*\/run\/etcd-agent\/started-with"'$/),
           'ExecStart=',
           'ExecStart=/usr/bin/etcd',
@@ -144,8 +143,9 @@ function tell(lab: Lab): void {
           'User=etcd',
           'Group=',
           `ExecStartPost=-+/bin/rm -f ${permit}`,
-          expect.stringMatching(`^ExecStopPost=.*/bin/rm -f "${clearance}"'$`),
-          'Restart=always',
+          expect.stringMatching(/^ExecStop=.*reset-failed/),
+          'Restart=on-abnormal',
+          expect.stringMatching(/^RestartForceExitStatus=0 1 2 /),
           'RestartSec=100ms',
           'TimeoutStartSec=0',
           'LimitNOFILE=65536',
@@ -292,9 +292,9 @@ function tell(lab: Lab): void {
         return Number(index) > old ? { value: index } : { notYet: `${index}, the copy ${old}` };
       });
       // No agent is there to see it.
-      const swap = `systemctl stop etcd-agent etcd && rm -rf ${dataDir} && mv ${copy} ${dataDir} && systemctl start etcd`;
+      const swap = `systemctl stop etcd-agent etcd && rm -rf ${dataDir} && mv ${copy} ${dataDir}`;
       await etcd1.must('sh', '-c', swap);
-      expect(await property(etcd1, 'etcd', 'ConditionResult')).toBe('no');
+      expect((await etcd1.run('systemctl', 'start', 'etcd')).code).toBe(1);
       const began = performance.now();
       await etcd1.must('systemctl', 'start', 'etcd-agent');
       const tookMs = await application.writesThrough(etcd1, began, repairMsMax);
@@ -345,7 +345,7 @@ function tell(lab: Lab): void {
       await etcd2.boot();
       // An etcd that began anew here would make a quorum with etcd2, which lacks them.
       await new Promise((resolve) => setTimeout(resolve, 5_000));
-      await expectRefused(etcd0, 'etcd');
+      await expectRefused(etcd0);
       await etcd1.boot();
       await application.writesThrough(etcd0, performance.now(), repairMsMax);
       await healed();
@@ -355,7 +355,7 @@ function tell(lab: Lab): void {
     test('wiped without an agent: neither systemd nor a person nor a boot starts etcd; the agent heals it', async () => {
       const before = ids.etcd0;
       const down = async () => {
-        await expectRefused(etcd0, 'etcd');
+        await expectRefused(etcd0);
         expect((await etcd0.run('test', '-e', dataDir)).code).toBe(1);
       };
       await etcd0.must('systemctl', 'disable', '--now', 'etcd-agent');
@@ -363,10 +363,10 @@ function tell(lab: Lab): void {
       // What it still holds open goes with it.
       await kill(etcd0, 'etcd');
       await until('systemd gives it up', 60_000, async () =>
-        asExpected(await property(etcd0, 'etcd', 'ActiveState'), 'inactive'),
+        asExpected(await property(etcd0, 'etcd', 'ActiveState'), 'failed'),
       );
       await down();
-      await etcd0.must('systemctl', 'start', 'etcd');
+      expect((await etcd0.run('systemctl', 'start', 'etcd')).code).toBe(1);
       await down();
 
       await etcd0.powerCut();
@@ -374,9 +374,12 @@ function tell(lab: Lab): void {
       expect(await property(etcd0, 'etcd', 'UnitFileState')).toBe('enabled');
       await down();
       // Whoever gives the clearance by hand is still refused.
-      await etcd0.must('sh', '-c', `mkdir -p /run/etcd-agent && touch ${clearance} && systemctl start etcd`);
+      await etcd0.must(
+        'sh',
+        '-c',
+        `mkdir -p /run/etcd-agent && touch ${clearance} && ! systemctl start etcd`,
+      );
       await down();
-      await etcd0.must('rm', clearance);
 
       const began = performance.now();
       await etcd0.must('systemctl', 'enable', '--now', 'etcd-agent');

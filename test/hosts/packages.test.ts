@@ -21,7 +21,7 @@ import { story } from './lab/story.js';
 
 const dataDir = '/var/lib/etcd/default.etcd';
 const dropIn = '/etc/systemd/system/etcd.service.d/zz-etcd-agent.conf';
-const clearanceCondition = /^ConditionPathExists=\/run\/etcd-agent\/cleared$/m;
+const clearanceCondition = /^# BEGIN disk verification: \/run\/etcd-agent\/cleared$/m;
 const timer = 'etcd-coordinator-certs.timer';
 const nextCommand = 'Next: systemctl enable --now etcd-agent';
 
@@ -215,12 +215,8 @@ function tell(lab: Lab): void {
       await etcd0.powerCut();
       await etcd0.boot();
       await healthy(lab);
-      await etcd0.must(
-        'sh',
-        '-c',
-        `systemctl stop etcd && mv ${dataDir} ${dataDir}.away && systemctl start etcd`,
-      );
-      expect(await property(etcd0, 'etcd', 'ConditionResult')).toBe('no');
+      await etcd0.must('sh', '-c', `systemctl stop etcd && mv ${dataDir} ${dataDir}.away`);
+      expect((await etcd0.run('systemctl', 'start', 'etcd')).code).toBe(1);
       await etcd0.must('sh', '-c', `mv ${dataDir}.away ${dataDir} && systemctl start etcd`);
       await healthy(lab);
     });
@@ -273,9 +269,10 @@ function tell(lab: Lab): void {
 
     test('while etcd is held back keeps it so, and says how to start it all the same', async () => {
       await etcd1.must('systemctl', 'stop', 'etcd-agent', 'etcd');
+      // As after a reboot.
+      await etcd1.must('rm', '-f', '/run/etcd-agent/stop-mark');
       const output = await patient(etcd1, 'apt-get', 'remove', '-y', '-q', 'etcd-agent');
-      await etcd1.must('systemctl', 'start', 'etcd');
-      expect(await property(etcd1, 'etcd', 'ActiveState')).toBe('inactive');
+      expect((await etcd1.run('systemctl', 'start', 'etcd')).code).toBe(1);
       const command = /^ {2}(mv .*)$/m.exec(output)?.[1];
       await etcd1.must('sh', '-c', command ?? `echo no command in: ${output}; exit 1`);
       await healthy(lab);

@@ -82,9 +82,8 @@ function tell(lab: Lab): void {
           const text = await log();
           return text.includes('wrongAddress') ? { value: text } : { notYet: text.slice(-500) };
         });
-        await clone.run('systemctl', 'start', 'etcd');
-        expect(await property(clone, 'etcd', 'ActiveState')).toBe('inactive');
-        expect(await property(clone, 'etcd', 'ConditionResult')).toBe('no');
+        expect((await clone.run('systemctl', 'start', 'etcd')).code).toBe(1);
+        expect(await property(clone, 'etcd', 'ExecMainStartTimestampMonotonic')).toBe('0');
         await whole(lab);
       });
       expect(await mainPid(etcd0, 'etcd')).toBe(pid);

@@ -21,6 +21,7 @@ const watchdogDropIn = '/etc/systemd/system/etcd-agent.service.d/90-watchdog.con
 const brokenDropIn = '/etc/systemd/system/etcd.service.d/zzz-broken.conf';
 const proxy = 'http://127.0.0.1:9';
 const override = '/etc/systemd/system/etcd.service.d/override.conf';
+const verifyAndStart = "writeFileSync('/run/etcd-agent/cleared', ''); await services.start();";
 const centosUnit = readFileSync(join(import.meta.dirname, 'testdata', 'centos7-etcd.service'), 'utf8');
 
 // All have Debian's etcd package. On etcd0 an operator has given its etcd.service a flag the way Debian means it; etcd1 has
@@ -249,7 +250,7 @@ function tell(lab: Lab): void {
       );
       expect(await property(host, 'etcd.service', 'NeedDaemonReload')).toBe('no');
       expect(await property(host, 'etcd.service', 'UnitFileState')).toBe('enabled');
-      expect(await host.must('systemctl', 'cat', 'etcd.service')).toContain('ConditionPathExistsGlob=|');
+      expect(await host.must('systemctl', 'cat', 'etcd.service')).toContain('# BEGIN disk verification');
     });
 
     test.each(hostNames)('%s: agent and etcd are locked in, each as far as it can work', async (name) => {
@@ -352,12 +353,10 @@ function tell(lab: Lab): void {
   });
 
   describe('rule one: nobody starts etcd on an empty data dir', () => {
-    test('a person who starts it gets a failed condition, and it starts again once the data is back', async () => {
+    test('an operator’s start fails, and it starts again once the data is back', async () => {
       await etcd2.must('systemctl', 'stop', 'etcd');
       await etcd2.must('mv', dataDir, `${dataDir}.away`);
-      await etcd2.must('systemctl', 'start', 'etcd');
-      expect(await property(etcd2, 'etcd', 'ActiveState')).toBe('inactive');
-      expect(await property(etcd2, 'etcd', 'ConditionResult')).toBe('no');
+      expect((await etcd2.run('systemctl', 'start', 'etcd')).code).toBe(1);
       expect((await etcd2.run('test', '-e', dataDir)).code).toBe(1);
       expect((await health(lab)).etcd2).not.toBe('healthy');
       await etcd2.must('mv', `${dataDir}.away`, dataDir);
@@ -369,9 +368,9 @@ function tell(lab: Lab): void {
       await etcd2.must('mv', dataDir, `${dataDir}.away`);
       await kill(etcd2, 'etcd');
       await until('systemd gives it up', 60_000, async () =>
-        asExpected(await property(etcd2, 'etcd', 'ActiveState'), 'inactive'),
+        asExpected(await property(etcd2, 'etcd', 'ActiveState'), 'failed'),
       );
-      await expectRefused(etcd2, 'etcd');
+      await expectRefused(etcd2);
       expect((await etcd2.run('test', '-e', dataDir)).code).toBe(1);
       await etcd2.must('mv', `${dataDir}.away`, dataDir);
       await etcd2.must('systemctl', 'start', 'etcd');
@@ -420,7 +419,7 @@ function tell(lab: Lab): void {
       });
       await etcd2.must('rm', deafDropIn);
       await etcd2.must('systemctl', 'daemon-reload');
-      await callServices(etcd2, 'await services.start();');
+      await callServices(etcd2, verifyAndStart);
       await healthy(lab);
     });
 
@@ -455,7 +454,7 @@ function tell(lab: Lab): void {
       expect(await tries()).toBe(3);
       const again = await callServices(
         etcd2,
-        `await services.start();
+        `${verifyAndStart}
          for (let n = 0; n < 600 && (await services.observe()).kind !== 'failed'; n++) await pause(100);
          await see('state');`,
       );
@@ -463,7 +462,7 @@ function tell(lab: Lab): void {
       expect(await tries()).toBe(6);
       await etcd2.must('rm', brokenDropIn);
       await etcd2.must('systemctl', 'daemon-reload');
-      await callServices(etcd2, 'await services.start();');
+      await callServices(etcd2, verifyAndStart);
       await healthy(lab);
     });
 
@@ -472,8 +471,7 @@ function tell(lab: Lab): void {
       await etcd2.must('mv', dataDir, `${dataDir}.away`);
       const states = await callServices(
         etcd2,
-        `writeFileSync('/run/etcd-agent/cleared', '');
-         await services.start();
+        `await services.start();
          for (let n = 0; n < 600 && (await services.observe()).kind !== 'conditionFailed'; n++) await pause(100);
          await see('refused');`,
       );
@@ -628,11 +626,8 @@ function tell(lab: Lab): void {
       await etcd0.powerCut();
       await etcd0.boot();
       expect(await property(etcd0, 'etcd', 'UnitFileState')).toBe('enabled');
-      await until('systemd has tried', 60_000, async () =>
-        asExpected(await property(etcd0, 'etcd', 'ConditionResult'), 'no'),
-      );
-      await etcd0.must('systemctl', 'start', 'etcd');
-      expect(await property(etcd0, 'etcd', 'ActiveState')).toBe('inactive');
+      await expectRefused(etcd0);
+      expect((await etcd0.run('systemctl', 'start', 'etcd')).code).toBe(1);
       expect((await callServices(etcd0, `await see('state');`)).state).toMatchObject({
         kind: 'conditionFailed',
         why: expect.stringContaining('has not verified'),

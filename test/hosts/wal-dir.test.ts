@@ -72,12 +72,13 @@ function tell(lab: Lab): void {
     ] as const;
     const start = async () => {
       await etcd0.runWith({ input: `${cleared}\n` }, 'tee', '/run/etcd-agent/cleared');
-      await etcd0.run('sh', '-c', 'systemctl reset-failed etcd; systemctl start etcd');
+      // Without the stop mark, the start depends on the same check as a restart after a crash.
+      await etcd0.run('sh', '-c', 'rm -f /run/etcd-agent/stop-mark; systemctl start etcd');
     };
     for (const [fault, undo] of faults) {
       await etcd0.must('sh', '-c', fault);
       await start();
-      await expectRefused(etcd0, 'etcd');
+      await expectRefused(etcd0);
       await etcd0.must('sh', '-c', undo);
     }
     await start();

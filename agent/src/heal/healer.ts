@@ -6,6 +6,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { EtcdError } from '@etcd-agent/etcd';
+import { stopFiles } from '@etcd-agent/platform';
 import type { Evidence, MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { type EventLog, openEvents } from '../host/events.js';
@@ -27,6 +28,7 @@ import { ObservationHistory } from './observation-history.js';
 import { type ObservationMode, Observer } from './observer.js';
 import { OfflineDefrag } from './offline-defrag.js';
 import { isQueued } from './plan/maintenance-scope.js';
+import { forbidsManualStart, isBriefPlannedStop } from './plan/manual-start.js';
 import type { ObservedState } from './plan/observed-state.js';
 import { type HealPlan, planHeal } from './plan/plan-heal.js';
 import { claimOf, guardPrecedence } from './plan/precedence.js';
@@ -299,11 +301,20 @@ export class Healer {
       this.refusals.note(this.nowMs);
     // If the lightweight check found a problem, confirm it with a full check before reporting it or taking action.
     if (assessment.observation.light && !isQuiet(assessment)) return 0;
+    if (isBriefPlannedStop(assessment.observed, assessment.plan)) return busyMs;
+    if (forbidsManualStart(assessment.observed, assessment.plan)) await this.requireVerification();
     await this.remember(assessment);
     await this.reportWaiting(assessment.plan);
     const { decision } = assessment.plan;
     if (decision === undefined) return this.pace(assessment);
     return this.mutex.run(() => this.carryOut(assessment));
+  }
+
+  /** Makes an operator's start wait for the agent, even if the data matches the stop mark. */
+  private async requireVerification(): Promise<void> {
+    const { files, paths } = this.host;
+    const { suspended } = stopFiles(paths.diskVerified);
+    if (await files.exists(suspended)) await files.remove(suspended);
   }
 
   private async carryOut(assessment: Assessment): Promise<number> {

@@ -121,6 +121,7 @@ export function serviceFacts(
     enabled: services.kind === 'systemd' && 'enabled' in state ? (state.enabled ?? 'unknown') : 'yes',
     detail,
     stoppedCleanly: state.kind === 'inactive' && state.stoppedCleanly,
+    ...(state.kind === 'inactive' && state.isPlanned && { isStopPlanned: true }),
     upMs: Math.max(measured.forMs, startedAt === undefined ? 0 : measured.wallMs - startedAt),
     forMs: measured.forMs,
     failedStarts: measured.failedStarts,

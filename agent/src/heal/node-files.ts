@@ -25,6 +25,10 @@ export interface ReadFiles {
 export class NodeFiles {
   private last: ReadFiles | undefined;
 
+  forget(): void {
+    this.last = undefined;
+  }
+
   async read(host: AgentHost, spec: MemberSpec, nowMs: number): Promise<ReadFiles> {
     const { last } = this;
     // Always reload the credentials, because the members may reject the old certificate after a renewal.

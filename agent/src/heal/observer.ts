@@ -229,6 +229,8 @@ export class Observer {
   ): Promise<{ state: Omit<ObservedState, 'durations'>; credentials: Credentials | undefined }> {
     const { dataDir } = spec.etcd;
     const service = await this.service.observe(state, spec, nowMs);
+    // A playbook may have rewritten etcd.conf just before it requested the start.
+    if (service.kind === 'conditionFailed') this.files.forget();
     const [data, files] = await Promise.all([
       dataFacts(watched, spec, record, memory, journal !== undefined),
       this.files.read(watched, spec, nowMs),

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { MemberId } from '@etcd-agent/etcd';
 import {
+  contradictsStopMark,
   dataDirMatchesMark,
   diskVerifiedText,
   FileError,
@@ -173,14 +174,16 @@ export class WalTracker {
 
   /**
    * Returns true if this member's WAL has lost entries that the agent saw earlier. Also returns true if the WAL is
-   * corrupt, because etcd cannot read past a corrupt record.
+   * corrupt, because etcd cannot read past a corrupt record, or if it has changed since an operator stopped etcd.
    */
   async isCut(dataDir: string, memberId: MemberId, isDamaged: boolean): Promise<boolean> {
-    if (this.mark?.member !== memberId) return false;
-    await this.keep();
-    if (isDamaged) return true;
+    const { files, paths, machine } = this.host;
     try {
-      const { files } = this.host;
+      const place = { diskVerifiedFile: paths.diskVerified, walDir: join(dataDir, 'member', 'wal') };
+      if (await contradictsStopMark(files, place, await machine.bootId())) return true;
+      if (this.mark?.member !== memberId) return false;
+      await this.keep();
+      if (isDamaged) return true;
       return !(
         (await hasWalMark(files, { dataDir }, this.mark)) &&
         (await walChecksumMatches(files, { dataDir }, this.mark))

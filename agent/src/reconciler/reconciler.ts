@@ -57,6 +57,7 @@ export async function startReconciler(
   let wake = new AbortController();
   let dataWasThere = true;
   let etcdRan = true;
+  let wasBlocked = false;
   const onStart = () => {
     busyUntilMs = clock.monotonicMs() + busyForMs;
     wake.abort();
@@ -153,6 +154,10 @@ export async function startReconciler(
     const etcdRuns = view.service.kind === 'active' || view.service.kind === 'activating';
     if (etcdRan && !etcdRuns) healer.wake();
     etcdRan = etcdRuns;
+    // Also wake it if an operator's start is waiting for the disk verification.
+    const isBlocked = view.service.kind === 'conditionFailed';
+    if (isBlocked && !wasBlocked) healer.wake();
+    wasBlocked = isBlocked;
     await trial.advance(async () => healer.lastAssessment());
   }
 }

@@ -59,6 +59,7 @@ export {
 } from './services/service-manager.js';
 export { diskVerifiedText, readDiskVerified, startCondition } from './services/start-condition.js';
 export { readStartedWith, recordStart, wouldStartWith } from './services/started-with.js';
+export { contradictsStopMark, stopFiles } from './services/stop-mark.js';
 export type { Throwaway, ThrowawayUnit } from './services/throwaway.js';
 export { WalChecksum } from './services/wal-checksum.js';
 export {

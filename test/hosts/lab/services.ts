@@ -8,14 +8,13 @@ export function property(host: Host, unit: string, name: string): Promise<string
   return host.must('systemctl', 'show', '--value', '-p', name, unit);
 }
 
-/**
- * The last start was refused, and nothing was run: by a condition of the unit, or, where systemd restarts it and does not ask those
- * again, by one of the service.
- */
-export async function expectRefused(host: Host, unit: string): Promise<void> {
-  expect(await property(host, unit, 'ActiveState')).toBe('inactive');
-  const results = [await property(host, unit, 'ConditionResult'), await property(host, unit, 'Result')];
-  expect(results[0] === 'no' || results[1] === 'exec-condition', results.join()).toBe(true);
+/** Waits until etcd.service has skipped, refused or deferred a start, and checks that etcd is not running. */
+export async function expectRefused(host: Host): Promise<void> {
+  await until('the start is blocked', 60_000, async () => {
+    const { code, stderr } = await host.run('cat', '/run/etcd-agent/start-blocked');
+    return code === 0 ? { value: undefined } : { notYet: stderr };
+  });
+  expect(await property(host, 'etcd', 'MainPID')).toBe('0');
 }
 
 export async function mainPid(host: Host, unit: string): Promise<string> {
@@ -46,7 +45,9 @@ export async function callServices(host: Host, program: string): Promise<Record<
   const text = `
     import { existsSync, writeFileSync } from 'node:fs';
     import { systemdServices } from '@etcd-agent/platform';
-    const services = systemdServices();
+    const services = systemdServices({
+      markers: { diskVerifiedFile: '/run/etcd-agent/cleared', firstStartPermitFile: '/run/etcd-agent/may-start-empty' },
+    });
     const seen = {};
     const see = async (label) => { seen[label] = await services.observe(); };
     const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));

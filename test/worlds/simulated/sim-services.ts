@@ -3,6 +3,7 @@
  * agent's own supervisor, it ends with its agent, whose etcd runs on. Rule one and the record of the verified disk are checked by the same
  * code as on a real host.
  */
+import { createHash } from 'node:crypto';
 import { parseEtcdConf } from '@etcd-agent/etcd';
 import {
   type EtcdUnit,
@@ -13,6 +14,7 @@ import {
   type ServiceManager,
   type ServiceState,
   startCondition,
+  stopFiles,
   wouldStartWith,
 } from '@etcd-agent/platform';
 import type { SimChance } from './chance.js';
@@ -148,7 +150,9 @@ export class SimService {
         agent.answer(({ resolve }) => {
           seen = undefined;
           if (this.#run !== undefined) this.outside.onAgentStop();
-          if (!agent.dead) this.stop(deadlineMs, () => resolve(undefined));
+          if (agent.dead) return;
+          if (flavour === 'systemd') this.#withdrawVerification();
+          this.stop(deadlineMs, () => resolve(undefined));
         }),
       restart: () =>
         agent.answer(({ resolve }) => {
@@ -320,12 +324,14 @@ export class SimService {
       freeBytes: () => 0,
       onChange: () => undefined,
     });
+    if (this.outside.flavour === 'systemd') this.#resumeVerification(unit);
     const condition = await startCondition(files, unit, async () => this.outside.bootId());
     if (condition.kind === 'unmet') {
       this.#become({ kind: 'refused', why: condition.why });
       return;
     }
     if (this.#phase.kind !== 'running' || this.#run !== undefined) return;
+    for (const path of Object.values(stopFiles(unit.diskVerifiedFile!))) this.#remove(path);
     const conf = readConf(disk, unit.environmentFile);
     if (conf === undefined) {
       this.#retry({ kind: 'notStarted', message: `${unit.environmentFile} cannot be read` });
@@ -364,6 +370,7 @@ export class SimService {
     if (run === undefined || this.#run !== run) return;
     this.#run = undefined;
     const { clock, flavour } = this.outside;
+    if (flavour === 'systemd' && run.stopping) this.#writeStopMark(this.#unit!);
     if (flavour === 'systemd' && (run.stopping || endedByItself(cause))) this.#endClearance();
     if (clock.nowMs - run.startedMs >= wellAfterMs) this.#failures = 0;
     if (run.stopping) this.#become({ kind: 'stopped', result: this.#stoppedResult() });
@@ -400,6 +407,48 @@ export class SimService {
   #endClearance(): void {
     const clearance = this.#unit?.diskVerifiedFile;
     if (clearance !== undefined) this.outside.disk.unlink(clearance);
+  }
+
+  /** Models `afterStopScript`. The WAL mark in the suspended file is checked at the next start. */
+  #writeStopMark(unit: EtcdUnit): void {
+    const { disk } = this.outside;
+    const verified = unit.diskVerifiedFile!;
+    const text = disk.entry(verified) && this.#fingerprint(unit);
+    if (text === undefined) return;
+    disk.write(stopFiles(verified).mark, new TextEncoder().encode(text), 0o644);
+    disk.rename(verified, stopFiles(verified).suspended);
+  }
+
+  /** Models `obtainVerificationScript`. A start that waits for the agent looks like a refused one to the agent. */
+  #resumeVerification(unit: EtcdUnit): void {
+    const { disk } = this.outside;
+    const verified = unit.diskVerifiedFile!;
+    const { mark, suspended } = stopFiles(verified);
+    if (disk.entry(verified) || !disk.entry(suspended) || !disk.entry(mark)) return;
+    if (new TextDecoder().decode(disk.read(mark)) === this.#fingerprint(unit))
+      disk.rename(suspended, verified);
+  }
+
+  #fingerprint({ dataDir }: EtcdUnit): string | undefined {
+    const { disk, bootId } = this.outside;
+    const [walDir, status] = [`${dataDir}/member/wal`, disk.status(dataDir)];
+    const newest = disk.status(walDir).kind === 'directory' ? disk.list(walDir).at(-1) : undefined;
+    if (newest === undefined || !('ino' in status)) return undefined;
+    const sum = createHash('sha1')
+      .update(disk.read(`${walDir}/${newest}`))
+      .digest('hex');
+    return `${bootId()} ${status.dev}:${status.ino} ${sum} ${newest}\n`;
+  }
+
+  /** Models the systemd adapter's `stop`. */
+  #withdrawVerification(): void {
+    const verified = this.#unit?.diskVerifiedFile;
+    if (verified !== undefined)
+      for (const path of [verified, ...Object.values(stopFiles(verified))]) this.#remove(path);
+  }
+
+  #remove(path: string): void {
+    if (this.outside.disk.entry(path) !== undefined) this.outside.disk.unlink(path);
   }
 
   #leaveWaiting(): void {

@@ -111,6 +111,8 @@ export interface ServiceFacts {
   /** Human-readable details of the service state, for display only. */
   readonly detail: string;
   readonly stoppedCleanly: boolean;
+  /** Set if this agent stopped etcd itself, for example to restart it. */
+  readonly isStopPlanned?: boolean;
   /** Uptime, if etcd is running. */
   readonly upMs: number;
   /** Time spent in the current state. */

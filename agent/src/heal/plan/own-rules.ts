@@ -149,8 +149,8 @@ export function startEtcd(observed: ObservedState): HealOutcome {
     return block('startEtcd/masked', `etcd.service is ${service.kind === 'masked' ? 'masked' : 'disabled'}`);
   if (stoppedByHand(observed) && service.forMs < policy.stoppedMs)
     return block(
-      'startEtcd/stoppedByHand',
-      `etcd was stopped manually; starting it again in ${timeText(policy.stoppedMs - service.forMs)}`,
+      service.isStopPlanned ? 'startEtcd' : 'startEtcd/stoppedByHand',
+      `etcd was stopped ${service.isStopPlanned ? 'for a planned operation' : 'manually'}; starting it again in ${timeText(policy.stoppedMs - service.forMs)}`,
       {
         forMs: service.forMs,
       },

@@ -41,14 +41,12 @@ test("a long wait remains, and another node's step completes nothing", () => {
   ).toEqual(['waiting', 'started', 'done']);
 });
 
-test('a planned restart is not reported as a manual stop, unless it was refused', () => {
+test('a manual stop is shown even if it follows a planned restart', () => {
   const stopped: Row = [1, 'waiting', 'startEtcd', 'etcd was stopped manually; starting it again in 10 s'];
   expect(summary([0, 'operator', 'restartEtcd', 'restarted by root'], stopped)).toMatchObject([
     { source: 'operator', kind: 'done' },
+    { kind: 'waiting' },
   ]);
-  expect(
-    summary([0, 'operator', 'restartEtcd', 'not restarted (requested by root): no quorum'], stopped),
-  ).toMatchObject([{ kind: 'refused' }, { kind: 'waiting' }]);
 });
 
 test('an event that several agents record at once is one entry', () => {

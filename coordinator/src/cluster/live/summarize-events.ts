@@ -27,7 +27,7 @@ export function summarizeEvents(events: readonly NodeEvent[]): TimelineEntry[] {
     const earlier = events.slice(index + 1).filter(onNode);
     const outcome = later.find((each) => isSameStep(event, each));
     if (event.kind === 'decided' && outcome !== undefined) return [];
-    if (event.kind === 'waiting' && isTransient(event, later, earlier)) return [];
+    if (event.kind === 'waiting' && isTransient(event, later)) return [];
     const decision = earlier.find((each) => isSameStep(event, each));
     return [entryOf(event, decision?.kind === 'decided' ? decision : undefined)];
   });
@@ -79,16 +79,10 @@ function isSameStep(a: NodeEvent, b: NodeEvent): boolean {
   return step !== '' && a.rule === b.rule && step === partsOf(b).step;
 }
 
-/** True for a wait that its rule's next step ended at once, and for the moment that etcd is down in a planned restart. */
-function isTransient(wait: NodeEvent, later: readonly NodeEvent[], earlier: readonly NodeEvent[]): boolean {
-  const isPlannedRestart = (each: NodeEvent) =>
-    each.kind === 'operator' && each.rule === 'restartEtcd' && !refusal.test(each.message);
-  return (
-    later.some(
-      (each) => each.rule === wait.rule && each.kind === 'decided' && isWithin(briefMs, wait, each),
-    ) ||
-    (wait.message.startsWith('etcd was stopped manually;') &&
-      earlier.some((each) => isPlannedRestart(each) && isWithin(briefMs, wait, each)))
+/** True for a wait that its rule's next step ended at once. */
+function isTransient(wait: NodeEvent, later: readonly NodeEvent[]): boolean {
+  return later.some(
+    (each) => each.rule === wait.rule && each.kind === 'decided' && isWithin(briefMs, wait, each),
   );
 }
 

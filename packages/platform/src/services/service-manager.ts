@@ -98,6 +98,8 @@ export type ServiceState =
       readonly result: string;
       /** Whether etcd was stopped on request. Under systemd, this is also true for a unit that has not run yet. */
       readonly stoppedCleanly: boolean;
+      /** Set by the agent if it requested the stop itself. */
+      readonly isPlanned?: true;
       readonly enabled: 'yes' | 'no' | 'unknown';
     }
   /** etcd exited and will not be restarted automatically. */
@@ -109,7 +111,7 @@ export type ServiceState =
       /** Whether the unit starts at boot. Set only under systemd. */
       readonly enabled?: 'yes' | 'no' | 'unknown';
     }
-  /** The last start attempt was blocked by an unmet condition in start-condition.ts or in the systemd unit. */
+  /** A start was refused by a condition in start-condition.ts or in the systemd unit, or is waiting for the agent. */
   | { readonly kind: 'conditionFailed'; readonly why: string }
   /** The service manager did not respond. */
   | { readonly kind: 'unknown'; readonly why: string };
@@ -151,6 +153,7 @@ export interface ServiceManager {
   start(): Promise<void>;
   /**
    * Stops etcd and waits for it to exit. etcd is not restarted afterward. Does nothing if etcd is not running.
+   * Under systemd, an operator cannot start etcd afterward until the agent has verified the disk again.
    *
    * Sends SIGTERM, then SIGKILL after `deadlineMs`. If `deadlineMs` is 0 or the process is suspended, there is no grace
    * period (systemd still sends SIGTERM just before SIGKILL).

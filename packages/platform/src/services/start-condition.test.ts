@@ -1,9 +1,12 @@
 /** Checks that the built-in supervisor and the systemd shell scripts evaluate the start conditions identically. */
-import { execFileSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import {
   appendFileSync,
+  closeSync,
   cpSync,
+  existsSync,
   mkdirSync,
+  openSync,
   readFileSync,
   renameSync,
   rmSync,
@@ -11,12 +14,14 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { linuxFiles } from '../files/linux-files.js';
+import { currentBootId } from '../host/processes.js';
 import { renderDropIn } from '../systemd/unit-file.js';
 import { temporaryDirectory } from '../testing/scratch.js';
 import type { EtcdUnit } from './service-manager.js';
 import { diskVerifiedText, startCondition } from './start-condition.js';
+import { contradictsStopMark, stopFiles } from './stop-mark.js';
 import { readWalMark } from './wal-mark.js';
 
 const bootId = '6c1c7a0e-0000-4000-8000-000000000000';
@@ -57,18 +62,25 @@ function world() {
   return { unit, at, wal, write, clear };
 }
 
-/** Evaluates every `ExecCondition=` in the drop-in as systemd would. */
-function bySystemd(unit: EtcdUnit): 'met' | 'unmet' {
-  const scripts = [...renderDropIn(unit).matchAll(/^ExecCondition=\+\/bin\/sh -c '([^']+)'$/gm)].map(
-    ([, script]) => script!.replaceAll('$$', '$').replaceAll('%%', '%'),
-  );
-  expect(scripts).toHaveLength(2);
-  try {
-    for (const script of scripts) execFileSync('/bin/sh', ['-c', script], { stdio: 'pipe' });
-    return 'met';
-  } catch {
-    return 'unmet';
-  }
+/**
+ * Runs the drop-in's scripts for one setting as systemd would, and returns whether all that matter succeeded. A shell
+ * function replaces systemctl: it lists `$JOB`, and reports the agent as stopped.
+ */
+function runHooks(unit: EtcdUnit, setting: string, variables: Record<string, string> = {}): boolean {
+  const hooks = [
+    ...renderDropIn(unit).matchAll(new RegExp(`^${setting}=(-?)\\+/bin/sh -c '([^']+)'$`, 'gm')),
+  ];
+  expect(hooks).not.toEqual([]);
+  const env = { PATH: process.env.PATH, ETCD_DATA_DIR: unit.dataDir, ...variables };
+  return hooks.every(([, mayFail, text]) => {
+    const script = text!.replaceAll('$$', '$').replaceAll('%%', '%');
+    const systemctl = 'systemctl() { test "$1" = list-jobs && echo "7 etcd.service $JOB running"; }';
+    return spawnSync('/bin/sh', ['-c', `${systemctl}; ${script}`], { env }).status === 0 || mayFail === '-';
+  });
+}
+
+function bySystemd(unit: EtcdUnit, variables?: Record<string, string>): 'met' | 'unmet' {
+  return runHooks(unit, 'ExecStartPre', variables) ? 'met' : 'unmet';
 }
 
 type World = ReturnType<typeof world>;
@@ -166,4 +178,86 @@ test('a person who makes the clearance by hand starts etcd on the log that there
   rmSync(wal(segments[1]!));
   writeFileSync(unit.diskVerifiedFile, '');
   expect(bySystemd(unit)).toBe('met');
+});
+
+describe.runIf(process.platform === 'linux')('after a stop, without the agent', () => {
+  /** Stops an etcd that has written past the WAL mark. `meanwhile` runs while etcd has its WAL open. */
+  async function stopped(
+    meanwhile: (made: World) => unknown = () => {},
+    variables: Record<string, string> = {},
+  ) {
+    const made = world();
+    await made.clear();
+    cpSync(made.wal(), made.at('older'), { recursive: true });
+    made.write(segments[1]!, 'acknowledged');
+    const open = openSync(made.wal(segments[1]!), 'r');
+    meanwhile(made);
+    runHooks(made.unit, 'ExecStop', { MAINPID: String(process.pid) });
+    closeSync(open);
+    runHooks(made.unit, 'ExecStopPost', {
+      JOB: 'stop',
+      SERVICE_RESULT: 'success',
+      EXIT_CODE: 'killed',
+      ...variables,
+    });
+    expect(existsSync(made.unit.diskVerifiedFile)).toBe(false);
+    return made;
+  }
+  const contradicts = async ({ unit, wal }: World) =>
+    contradictsStopMark(linuxFiles, { ...unit, walDir: wal() }, await currentBootId());
+
+  test.each([{}, { JOB: 'restart' }, { SERVICE_RESULT: 'signal' }])(
+    'unchanged data starts once: %j',
+    async (variables) => {
+      const made = await stopped(undefined, variables);
+      expect(await contradicts(made)).toBe(false);
+      expect(bySystemd(made.unit)).toBe('met');
+      rmSync(made.unit.diskVerifiedFile);
+      expect(bySystemd(made.unit)).toBe('unmet');
+    },
+  );
+
+  test('a copy that lacks only the last write is refused, until the right data is back', async () => {
+    const made = await stopped();
+    const { unit, at, wal } = made;
+    cpSync(wal(), at('newest'), { recursive: true });
+    cpSync(at('older'), wal(), { recursive: true });
+    // The agent can write the file again just after the hook has renamed it.
+    cpSync(stopFiles(unit.diskVerifiedFile).suspended, unit.diskVerifiedFile);
+    expect(await contradicts(made)).toBe(true);
+    expect(bySystemd(unit)).toBe('unmet');
+    runHooks(unit, 'ExecStopPost', { JOB: 'start', SERVICE_RESULT: 'exit-code' });
+    expect(bySystemd(unit)).toBe('unmet');
+    cpSync(at('newest'), wal(), { recursive: true });
+    expect(bySystemd(unit)).toBe('met');
+  });
+
+  test("an operator's approval overrides the stop mark", async () => {
+    const { unit, at, wal } = await stopped();
+    cpSync(at('older'), wal(), { recursive: true });
+    writeFileSync(unit.diskVerifiedFile, '\n');
+    expect(bySystemd(unit)).toBe('met');
+  });
+
+  test('a configuration that names another data directory is refused', async () => {
+    const { unit, at } = await stopped();
+    expect(bySystemd(unit, { ETCD_DATA_DIR: at('other') })).toBe('unmet');
+    expect(bySystemd(unit, { ETCD_WAL_DIR: at('older') })).toBe('unmet');
+    writeFileSync(unit.diskVerifiedFile, '\n');
+    expect(bySystemd(unit, { ETCD_DATA_DIR: at('other') })).toBe('unmet');
+  });
+
+  test.each<[string, (made: World) => unknown, Record<string, string>?]>([
+    ['the agent ordered the stop', ({ unit }) => rmSync(unit.diskVerifiedFile)],
+    ['etcd exited by itself with status 0', () => {}, { JOB: '' }],
+    [
+      'a copy replaced the WAL of the running etcd',
+      ({ at, wal }) => {
+        rmSync(wal(), { recursive: true });
+        renameSync(at('older'), wal());
+      },
+    ],
+  ])('a start is refused if %s', async (_what, meanwhile, variables) => {
+    expect(bySystemd((await stopped(meanwhile, variables)).unit)).toBe('unmet');
+  });
 });

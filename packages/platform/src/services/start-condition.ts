@@ -4,6 +4,7 @@
  * `firstStartPermitFile`. The agent must also have verified the data on disk, because etcd cannot detect that its data
  * was rolled back.
  */
+import { dirname, join } from 'node:path';
 import { FileError } from '../files/file-error.js';
 import type { Files } from '../files/files.js';
 import { currentBootId } from '../host/processes.js';
@@ -33,6 +34,11 @@ export interface DiskVerified {
   readonly bootId: string;
   /** The last known end of the WAL. Undefined if the WAL has not been read yet or an older agent wrote the file. */
   readonly mark: WalMark | undefined;
+}
+
+/** The path of the file in which the systemd unit records why a start is waiting or was refused. */
+export function startBlockedFile(firstStartPermitFile: string): string {
+  return join(dirname(firstStartPermitFile), 'start-blocked');
 }
 
 export function diskVerifiedText({ bootId, mark }: DiskVerified): string {

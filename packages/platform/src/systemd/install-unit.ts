@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { FileError } from '../files/file-error.js';
 import type { Files } from '../files/files.js';
 import { type EtcdUnit, ServiceError } from '../services/service-manager.js';
+import { stopFiles } from '../services/stop-mark.js';
 import { reloadTimeoutMs, type Systemctl } from './systemctl.js';
 import { stateProperties } from './systemctl-show.js';
 import { renderBaseUnit, renderDropIn, unitFileHead } from './unit-file.js';
@@ -56,7 +57,11 @@ export async function installUnit(
   if (!(await files.exists(dropInDirectory))) {
     await files.makeDirectory(dropInDirectory, { mode: 0o755 });
   }
-  const dropInChanged = await writeIfDifferent(files, join(dropInDirectory, dropInFileName), dropInText);
+  const dropInPath = join(dropInDirectory, dropInFileName);
+  // Another drop-in, such as an older agent's, may have let etcd run without consuming the stop mark.
+  if (unit.diskVerifiedFile !== undefined && (await currentText(files, dropInPath)) !== dropInText)
+    for (const path of Object.values(stopFiles(unit.diskVerifiedFile))) await files.remove(path);
+  const dropInChanged = await writeIfDifferent(files, dropInPath, dropInText);
   const sandboxChanged = await writeIfDifferent(files, join(dropInDirectory, sandboxFileName), sandboxText);
   const changed = unitChanged || dropInChanged || sandboxChanged;
   if (changed || shown.get('NeedDaemonReload') === 'yes') {

@@ -1,7 +1,15 @@
 /** Tests the systemd adapter with a scripted systemctl and real unit files in a temporary directory. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, lstatSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Clock } from '../host/clock.js';
@@ -252,6 +260,26 @@ test('a start clears an earlier failure first and does not wait for etcd to join
     'reset-failed --no-ask-password etcd.service',
     'start --no-block --no-ask-password etcd.service',
   ]);
+});
+
+test('a waiting or refused start is not a crash, and a stop leaves no permission to start', async () => {
+  const directory = temporaryDirectory();
+  const at = (name: string) => join(directory, name);
+  let shown = 'ActiveState=activating\nSubState=start-pre\n';
+  const services = systemdServices({
+    markers: { diskVerifiedFile: at('cleared'), firstStartPermitFile: at('permit') },
+    systemctl: async () => exited(`${loaded}${shown}`),
+  });
+  expect(await services.observe()).toEqual({ kind: 'activating' });
+  for (const name of ['start-blocked', 'cleared', 'cleared.stopped', 'stop-mark'])
+    writeFileSync(at(name), 'why\n');
+  expect(await services.observe()).toEqual({ kind: 'conditionFailed', why: 'why' });
+  shown = 'ActiveState=failed\nResult=exit-code\n';
+  expect(await services.observe()).toEqual({ kind: 'conditionFailed', why: 'why' });
+  await services.stop(100);
+  expect(readdirSync(directory)).toEqual(['start-blocked']);
+  await services.start();
+  expect(await services.observe()).toMatchObject({ kind: 'failed' });
 });
 
 test('an etcd that does not stop is killed at the deadline', async () => {

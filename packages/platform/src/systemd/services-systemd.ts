@@ -16,11 +16,14 @@ import {
 } from '../host/processes.js';
 import { describeResult } from '../host/run-program.js';
 import {
+  type EtcdUnit,
   observationAgeMsMax,
   ServiceError,
   type ServiceManager,
   type ServiceState,
 } from '../services/service-manager.js';
+import { startBlockedFile } from '../services/start-condition.js';
+import { stopFiles } from '../services/stop-mark.js';
 import { defaultUnitDirectory, defaultUnitName, installUnit } from './install-unit.js';
 import {
   type CallProgram,
@@ -30,7 +33,12 @@ import {
   reloadTimeoutMs,
   Systemctl,
 } from './systemctl.js';
-import { type ShownProperties, stateFromProperties, stateProperties } from './systemctl-show.js';
+import {
+  mayBeBlocked,
+  type ShownProperties,
+  stateFromProperties,
+  stateProperties,
+} from './systemctl-show.js';
 import { UnitJournal } from './unit-journal.js';
 import { readUnit, type UnitReading } from './unit-reading.js';
 
@@ -46,6 +54,8 @@ export interface SystemdOptions {
   readonly name?: string;
   /** The directory for local unit files. Defaults to `/etc/systemd/system`. */
   readonly unitDirectory?: string;
+  /** The marker files of the agent's unit. Omit them for a unit that has no start conditions. */
+  readonly markers?: Required<Pick<EtcdUnit, 'diskVerifiedFile' | 'firstStartPermitFile'>>;
   readonly files?: Files;
   readonly clock?: Clock;
   /** The function that runs systemctl. Tests override it. */
@@ -73,6 +83,8 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
   const clock = options.clock ?? systemClock;
   const systemctl = new Systemctl(name, options.systemctl ?? callSystemctl);
   const journal = new UnitJournal(name, options.journalctl ?? callJournalctl);
+  const { markers } = options;
+  const blockedFile = markers && startBlockedFile(markers.firstStartPermitFile);
 
   /** The cached result of `observe`. Results are cached only while etcd is running. */
   let observed:
@@ -99,7 +111,10 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
   const stateOf = (shown: ShownProperties) =>
     stateFromProperties(shown, clock.now(), Number(process.hrtime.bigint() / 1_000_000n));
 
-  async function observe(): Promise<ServiceState> {
+  const observe = () => observeUnit(blockedFile);
+
+  /** If `blocked` is set, a start that is waiting for the agent or was refused is reported as `conditionFailed`. */
+  async function observeUnit(blocked?: string): Promise<ServiceState> {
     const [atMs, before] = [clock.monotonicMs(), acts];
     const shown = await systemctl.show(stateProperties);
     if (typeof shown === 'string') {
@@ -110,7 +125,9 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     const looked = state.kind === 'active' ? await processIdentity(state.pid) : undefined;
     observed =
       looked?.kind === 'running' && acts === before ? { shown, atMs, process: looked.identity } : undefined;
-    return state;
+    if (blocked === undefined || !mayBeBlocked(shown)) return state;
+    const why = await files.readText(blocked).catch(() => undefined);
+    return why === undefined ? state : { kind: 'conditionFailed', why: why.trim() };
   }
 
   /**
@@ -172,10 +189,25 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     // Clear any failed state and reset the start rate limit. Ignore errors, because `reset-failed` fails if the unit
     // has never run.
     await systemctl.call(['reset-failed', '--no-ask-password', name], callTimeoutMs);
+    // This releases a start that is waiting for the agent. systemd merges the two jobs.
+    if (blockedFile !== undefined) await files.remove(blockedFile);
     await act('start', ['start', '--no-block', '--no-ask-password', name]);
   }
 
   async function stop(deadlineMs: number): Promise<void> {
+    await withdrawVerification();
+    await stopUnit(deadlineMs);
+    // The hook of an operator's concurrent stop may have written a stop mark in the meantime.
+    await withdrawVerification();
+  }
+
+  async function withdrawVerification(): Promise<void> {
+    if (markers === undefined) return;
+    const { suspended, mark } = stopFiles(markers.diskVerifiedFile);
+    for (const path of [markers.diskVerifiedFile, suspended, mark]) await files.remove(path);
+  }
+
+  async function stopUnit(deadlineMs: number): Promise<void> {
     const before = await observe();
     if (before.kind === 'missing') {
       return;
@@ -230,7 +262,7 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
   async function goneWithin(limitMs: number): Promise<boolean> {
     const restingKinds = ['inactive', 'failed', 'conditionFailed', 'missing'];
     return observeUntil(
-      async () => restingKinds.includes((await observe()).kind),
+      async () => restingKinds.includes((await observeUnit()).kind),
       (isGone) => isGone,
       { clock, everyMs: pollMs, untilMs: clock.monotonicMs() + limitMs },
     );

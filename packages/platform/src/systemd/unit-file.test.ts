@@ -16,78 +16,56 @@ const unit: EtcdUnit = {
 };
 
 test('the drop-in owns how etcd is called, and lets it start only on data or with a permit', () => {
-  expect(renderDropIn({ ...unit, user: 'etcd', group: 'etcd' }).split('\n')).toEqual([
-    unitFileHead,
+  const lines = renderDropIn({ ...unit, user: 'etcd', group: 'etcd' }).split('\n');
+  expect(lines[0]).toBe(unitFileHead);
+  // The scripts themselves are tested in start-condition.test.ts.
+  const settings = lines
+    .filter((line) => /^[^#]/.test(line))
+    .map((line) => line.replace(/\/bin\/sh -c '[^']+'$/, 'SCRIPT'));
+  expect(settings).toEqual([
     '[Unit]',
-    expect.stringMatching(/^# /),
-    expect.stringMatching(/^# /),
-    expect.stringMatching(/^# /),
     'StartLimitIntervalSec=60',
     'StartLimitBurst=3',
-    expect.stringMatching(/^# /),
     'ConditionPathExists=',
-    expect.stringMatching(/^# /),
-    'ConditionPathExists=/run/etcd-agent/cleared',
-    expect.stringMatching(/^# /),
-    'ConditionPathExistsGlob=|/var/lib/etcd/default.etcd/member/wal/*.wal',
-    'ConditionPathExists=|/var/lib/etcd-agent/permit',
-    '',
     '[Service]',
     'Type=notify',
-    expect.stringMatching(/^# /),
     ...['ExecCondition=', 'ExecStartPre=', 'ExecStartPost=', 'ExecReload=', 'ExecStop=', 'ExecStopPost='],
     ...['PassEnvironment=', 'UnsetEnvironment=', 'RootDirectory='],
     ...['RestartPreventExitStatus=', 'RestartForceExitStatus='],
-    expect.stringMatching(/^# /),
     expect.stringMatching(/^UnsetEnvironment=.*\bhttps_proxy\b.*\bHTTPS_PROXY\b/),
     expect.stringMatching(/^UnsetEnvironment=.*\bETCD_CONFIG_FILE\b.*\bETCD_WAL_DIR\b/),
     'DynamicUser=no',
-    // The scripts themselves are tested in start-condition.test.ts.
-    expect.stringMatching(/^# /),
-    expect.stringMatching(/^ExecCondition=\+\/bin\/sh -c '.*permit.*'$/),
-    expect.stringMatching(/^# /),
-    expect.stringMatching(/^ExecCondition=\+\/bin\/sh -c '.*cleared.*'$/),
+    'ExecStartPre=+SCRIPT',
+    ...['ExecCondition=+SCRIPT', 'ExecStartPre=-+SCRIPT', 'ExecStartPre=+SCRIPT'],
+    ...['ExecStop=-+SCRIPT', 'ExecStopPost=-+SCRIPT'],
     'ExecStart=',
     'ExecStart=/usr/bin/etcd',
-    expect.stringMatching(/^# /),
     'EnvironmentFile=',
     'EnvironmentFile=/etc/etcd/etcd.conf',
     'WorkingDirectory=/',
     'User=etcd',
     'Group=etcd',
-    expect.stringMatching(/^# /),
     'ExecStartPost=-+/bin/rm -f /var/lib/etcd-agent/permit',
-    expect.stringMatching(/^# /),
-    expect.stringMatching(
-      /^ExecStopPost=-\+\/bin\/sh -c 'case "\$\$SERVICE_RESULT" in signal\|exit-code\|core-dump\|oom-kill\|watchdog\) .*\/bin\/rm -f "\/run\/etcd-agent\/cleared"'$/,
-    ),
-    'Restart=always',
+    'ExecStop=-+SCRIPT',
+    'Restart=on-abnormal',
+    expect.stringMatching(/^RestartForceExitStatus=0 1 2 .* 255 SIGHUP SIGINT SIGPIPE SIGTERM$/),
     'RestartSec=100ms',
-    expect.stringMatching(/^# /),
     'TimeoutStartSec=0',
     'LimitNOFILE=65536',
-    '',
   ]);
 });
 
 test('a user is set only when one is given, and the WAL condition follows a WAL directory of its own', () => {
   const text = renderDropIn({ ...unit, walDir: '/ssd/wal', workingDirectory: '/srv' });
   expect(text).not.toMatch(/^(User|Group)=/m);
-  expect(text).toContain('\nConditionPathExistsGlob=|/ssd/wal/*.wal\n');
+  expect(text).toContain('"/ssd/wal"/*.wal');
   expect(text).toContain('\nWorkingDirectory=/srv\n');
 });
 
-test('a unit without a clearance has only the conditions of rule one, after those of others are cleared', () => {
+test('a unit without disk verification only guards against an empty data directory', () => {
   const { diskVerifiedFile: _, ...without } = unit;
-  expect(renderDropIn(without)).not.toMatch(/^ExecStopPost=./m);
-  expect(renderDropIn(without).match(/^ExecCondition=./gm)).toHaveLength(1);
-  const conditions = renderDropIn(without)
-    .split('\n')
-    .filter((line) => line.startsWith('Condition'));
-  expect(conditions).toEqual([
-    'ConditionPathExists=',
-    'ConditionPathExistsGlob=|/var/lib/etcd/default.etcd/member/wal/*.wal',
-    'ConditionPathExists=|/var/lib/etcd-agent/permit',
+  expect(renderDropIn(without).match(/^(ExecCondition|ExecStartPre|ExecStopPost)=.+/gm)).toEqual([
+    expect.stringMatching(/^ExecStartPre=\+.*there is no write-ahead log/),
   ]);
 });
 
@@ -98,7 +76,7 @@ test("an account whose group has another name runs in that group, not in that of
 test('a percent sign in a path is not taken for a specifier; a space in the binary is quoted', () => {
   const text = renderDropIn({ ...unit, binary: '/opt/my etcd/etcd', dataDir: '/data/100%/x' });
   expect(text).toContain('\nExecStart="/opt/my etcd/etcd"\n');
-  expect(text).toContain('|/data/100%%/x/member/wal/*.wal\n');
+  expect(text).toContain('"/data/100%%/x/member/wal"/*.wal');
 });
 
 test.each([

@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest';
+import { forbidsManualStart, isBriefPlannedStop } from './manual-start.js';
+import type { ObservedState } from './observed-state.js';
+import { planHeal } from './plan-heal.js';
+import { journal, observed, stopped } from './testdata/observed-states.js';
+
+const byHand = { kind: 'inactive', stoppedCleanly: true, forMs: 1_000 } as const;
+
+test.each<[string, boolean, Partial<ObservedState>]>([
+  ['nothing else is wrong', false, {}],
+  ['a repair has begun', true, { journal: journal() }],
+  ['the node is fenced', true, { fencedBy: 99 }],
+  ['the host may be a clone', true, { me: { ...observed().me, addressHere: false } }],
+])('after a manual stop, if %s, a start needs the agent: %s', (_what, expected, change) => {
+  const state = observed({ ...stopped(byHand), ...change });
+  expect(forbidsManualStart(state, planHeal(state))).toBe(expected);
+});
+
+test("the agent's own stop is reported only if it lasts, and not as a manual stop", () => {
+  const brief = observed(stopped({ ...byHand, isStopPlanned: true }));
+  expect(isBriefPlannedStop(brief, planHeal(brief))).toBe(true);
+  const lasting = observed(stopped({ ...byHand, isStopPlanned: true, forMs: 20_000 }));
+  expect(isBriefPlannedStop(lasting, planHeal(lasting))).toBe(false);
+  expect(planHeal(lasting).waiting).toMatchObject([{ reason: expect.stringContaining('planned operation') }]);
+});

@@ -1,0 +1,31 @@
+/**
+ * The files that the systemd unit leaves after an operator has stopped etcd (see start-scripts.ts). Together they allow
+ * one start without the agent, on exactly the WAL that etcd left.
+ */
+import { dirname, join } from 'node:path';
+import type { Files } from '../files/files.js';
+import { WalChecksum } from './wal-checksum.js';
+
+export function stopFiles(diskVerifiedFile: string) {
+  return {
+    /** One line: `<boot ID> <device>:<data directory inode> <SHA-1 of the newest segment> <its name> <all names>`. */
+    mark: join(dirname(diskVerifiedFile), 'stop-mark'),
+    /** The renamed `diskVerifiedFile`. The unit renames it back if the WAL matches the mark. */
+    suspended: `${diskVerifiedFile}.stopped`,
+  };
+}
+
+/** Whether a stop mark from this boot exists and the WAL segment that it describes has changed or is missing. */
+export async function contradictsStopMark(
+  files: Files,
+  { diskVerifiedFile, walDir }: { readonly diskVerifiedFile: string; readonly walDir: string },
+  bootId: string,
+): Promise<boolean> {
+  const text = await files.readText(stopFiles(diskVerifiedFile).mark).catch(() => '');
+  const [boot, , sum, segment] = text.trim().split(' ');
+  if (boot !== bootId || segment === undefined) return false;
+  const path = join(walDir, segment);
+  const status = await files.stat(path);
+  if (status.kind !== 'file') return status.kind === 'missing';
+  return (await new WalChecksum().upTo(files, path, status.size)) !== sum;
+}
