@@ -16,7 +16,7 @@ import { askAgents } from './ask-agents.js';
  * - Level 5 adds the adoption of existing clusters, plaintext URLs and password login.
  * - Level 6 adds snapshot uploads and automatic maintenance.
  * - Level 7 adds metrics and the webhook.
- * - Level 8 adds `maintenance.emergencyRetention: auto`.
+ * - Level 8 adds `maintenance.emergencyRetention: auto` and the option `initial-election-tick-advance`.
  */
 export async function agentLevel(link: NodeLink): Promise<number> {
   const reported = await ignoreUnknownMethod(link.call('agent.level', {}));

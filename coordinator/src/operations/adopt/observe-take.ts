@@ -1,5 +1,5 @@
 /** Observes the cluster and its hosts for `adopt take`. Before the first node is taken, also derives the topology. */
-import { parse, stringify } from 'yaml';
+import { stringify } from 'yaml';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { agentLevels } from '../../cluster/core/agent-level.js';
@@ -17,6 +17,7 @@ import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
+import { topologyDocument } from '../../store/topology/spellings.js';
 import { observeAdoptedPki } from '../adopt-pki/observe-pki.js';
 import type { AdoptedPkiPlan } from '../adopt-pki/plan/pki-facts.js';
 import { planAdoptedPki } from '../adopt-pki/plan/plan-pki.js';
@@ -112,7 +113,7 @@ export async function observeTake(
 
   const walDisks = new Map([...checks].map(([node, { walDisk }]) => [node, walDisk]));
   const document = withPreviousSpecs(
-    deriveTopology(parse(await originalTopology(state)), facts, members, walDisks),
+    deriveTopology(topologyDocument(await originalTopology(state)).toJS(), facts, members, walDisks),
     [...checks.values()].flatMap(({ previous }) => previous ?? []),
   );
   const draft = await withTopology(state, document, clusterId, reached.links);

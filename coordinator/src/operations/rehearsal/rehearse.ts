@@ -65,6 +65,8 @@ export async function rehearse(
   if (names.length === 0) return [];
   if (topology.etcd.options?.[cipherSuitesOption] !== undefined)
     requireAgents(await agentLevels({ links, failures: [] }), 4, 'the cipher-suites option');
+  if (topology.etcd.options?.ETCD_INITIAL_ELECTION_TICK_ADVANCE !== undefined)
+    requireAgents(await agentLevels({ links, failures: [] }), 8, 'the initial-election-tick-advance option');
   if (topology.etcd.clientCertificates !== undefined)
     requireAgents(await agentLevels({ links, failures: [] }), 5, 'etcd.clientCertificates');
   if (nodeAddressesOf(topology).some(usesPlaintext))
