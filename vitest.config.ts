@@ -62,6 +62,7 @@ const longest = [
   'hosts/scenarios',
   'hosts/rounds',
   'hosts/healing',
+  'hosts/habits',
   'hosts/systemd',
   'hosts/data-safety',
   'hosts/packages',

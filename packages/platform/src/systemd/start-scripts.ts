@@ -82,7 +82,7 @@ function configuration({ binary, environmentFile, trustFiles }: RecordedStart): 
   return `{ stat -Lc %d:%i "${binary}" && cat ${trusted || '/dev/null'} | sha256sum && cat "${environmentFile}"; }`;
 }
 
-export interface VerifiedDisk extends Guarded {
+interface VerifiedDisk extends Guarded {
   readonly diskVerifiedFile: string;
   readonly dataDir: string;
 }
