@@ -105,6 +105,8 @@ export async function listenLink(options: ListenOptions): Promise<LinkServer> {
   server.on('upgrade', (request, stream, head) => {
     const socket = stream as TLSSocket;
     socket.on('error', () => socket.destroy());
+    // `close` misses a connection that is still in its TLS handshake, and would wait for as long as the peer keeps it.
+    if (!server.listening) return void socket.destroy();
     const admission = options.admit(arrivalOf(request, socket));
     if (admission.kind === 'refuse') {
       refuse(socket, admission.status, admission.reason);

@@ -80,6 +80,24 @@ describe('a link', () => {
     expect(await closed).toBe(1006);
   });
 
+  it('does not admit a caller whose handshake finishes after the listener has closed', async () => {
+    await serve();
+    const { port, subprotocol } = options();
+    const socket = connectTcp(port, '127.0.0.1');
+    // Connections are accepted in order, so the listener has the first one when the second is open.
+    await new Promise((resolve) => socket.once('connect', resolve));
+    await dialLink(options());
+    const closed = running!.close();
+    const tls = { socket, cert: client.certificate, key: client.key, rejectUnauthorized: false };
+    const ws = new WebSocket(`wss://127.0.0.1:${port}/link`, subprotocol, tls);
+    onTestFinished(() => void socket.destroy());
+    const outcome = await new Promise((resolve) => {
+      ws.once('open', () => resolve('admitted')).once('error', () => resolve('rejected'));
+    });
+    expect(outcome).toBe('rejected');
+    await closed;
+  });
+
   it('ends a connection whose frame is too large, at the listener', async () => {
     const { arrived } = await serve();
     const channel = await dialLink(options());
