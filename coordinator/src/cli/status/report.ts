@@ -2,6 +2,7 @@
 import { refusals } from '../../base/advice/refusals.js';
 import type { View } from '../../base/view.js';
 import { readLostCluster } from '../../cluster/core/lost-cluster.js';
+import { adviceOnNodes } from '../../cluster/core/node-advice.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { type ClusterStatus, clusterStatus } from '../../cluster/status/cluster-status.js';
 import { gatherStatus, type StatusFacts } from '../../cluster/status/gather.js';
@@ -36,10 +37,19 @@ export async function statusReport(cluster: Cluster): Promise<StatusReport> {
     notes: [
       ...(await keyPermissionWarnings(cluster.state)),
       ...(isLost && !isRebuilding ? [`the cluster is being rebuilt; ${refusals.undoRebuild().next}`] : []),
+      ...noSpaceNotesIfStale(found),
       ...(isRebuilding
         ? [`the cluster is being rebuilt; next: ${restore.next}`]
         : statusNotes(found, facts.agents.notes)),
       ...(backup === undefined ? [] : stateBackupNotes(backup)),
     ],
   };
+}
+
+/** A stale state directory hides all other advice, but the NOSPACE remedy works without a refresh and comes first. */
+function noSpaceNotesIfStale({ stale, alarms, healing }: ClusterStatus): readonly string[] {
+  if (stale === undefined || !alarms.some(({ type }) => type === 'NOSPACE')) return [];
+  const advice = adviceOnNodes(healing, []).find(({ situation }) => situation === 'noSpace');
+  const next = advice?.next ?? [refusals.alarmOf({ type: 'NOSPACE' }).next];
+  return ['a NOSPACE alarm is active, so etcd is rejecting writes', ...next.map((line) => `next: ${line}`)];
 }
