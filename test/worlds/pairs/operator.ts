@@ -81,7 +81,10 @@ export class Operator {
       if (command === undefined) {
         const repeated = ofStatus.find((each) => !attempts.get(each)!.isDeferred);
         if (repeated === undefined && isReached) return needed;
-        if (repeated !== undefined && performance.now() - attempts.get(repeated)!.atMs > repeatMsMax)
+        if (
+          repeated !== undefined &&
+          performance.now() - Math.max(...[...attempts.values()].map(({ atMs }) => atMs)) > repeatMsMax
+        )
           throw new Error(`the advice loops: status still advises ${repeated}`);
         await sleep(2_000);
         continue;

@@ -36,7 +36,10 @@ export async function runRealPair(
   try {
     return await play(pair, cluster, log, (cleanup) => cleanups.push(cleanup));
   } catch (error) {
-    const events = cluster.nodes.map((node) => `--- ${node.name}\n${eventLines(node).slice(-8).join('\n')}`);
+    const events = cluster.nodes.map(
+      (node) =>
+        `--- ${node.name}\n${eventLines(node).slice(-8).join('\n')}${node.agentRuns ? '' : `\n${node.agentLog().slice(-1_500)}`}`,
+    );
     const again = `again: npm run test:pairs -- ${pair.name} --etcd ${version}`;
     const lines = [`${pair.name}: ${(error as Error).message}`, ...(onLine ? [] : history), ...events, again];
     throw new Error(lines.join('\n'), { cause: error });
@@ -69,6 +72,7 @@ async function play(
   for (const fault of faults) fault.arrange?.();
   await cluster.prepare();
   await cluster.must(['bootstrap', '--yes']);
+  await waitFor('every agent to monitor its member', () => areMonitored(cluster), 120_000, 500);
   for (const fault of faults) await fault.prepare?.();
 
   // The first writer stops before the faults, because a restore discards the writes that follow its snapshot.
@@ -111,6 +115,12 @@ async function play(
   const listed = (commands: readonly string[]) =>
     commands.join('; ').replaceAll(cluster.dir, '.') || 'no command';
   return `for writes: ${listed(forWrites)}; for health: ${listed(forHealth)}`;
+}
+
+async function areMonitored(cluster: TestCluster): Promise<boolean> {
+  const { stdout } = await cluster.coordinator(['heal', 'status', '-o', 'json']);
+  const { nodes } = JSON.parse(stdout) as { nodes: { view: { etcd: string } }[] };
+  return nodes.filter(({ view }) => view.etcd === 'healthy').length === cluster.nodes.length;
 }
 
 function acceptsWrites(writer: Writer): Promise<boolean> {
