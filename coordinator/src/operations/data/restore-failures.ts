@@ -3,7 +3,7 @@ import { EtcdError } from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { etcdFailure } from '../../cluster/core/etcd-failure.js';
-import { fullRestoreCommand, type KeyRestoreRequest, sourceText } from './restore-request.js';
+import { fullRestoreCommand, type KeyRestoreRequest, sourceText, underText } from './restore-request.js';
 
 /**
  * Converts an error to a Failure that starts with `what`. Unexpected errors are returned unchanged.
@@ -46,7 +46,7 @@ export function noKeysFailure({ prefix, source }: KeyRestoreRequest): Failure {
   const command = `${fullRestoreCommand({ prefix: parent, source, overwrite: false })} --dry-run`;
   return new Failure({
     exit: 'failed',
-    what: `${sourceText(source)} has no keys under ${prefix}`,
-    ...refusals.noKeysInSource({ command: parent === prefix ? undefined : command }),
+    what: `${sourceText(source)} has no keys${underText(prefix)}`,
+    ...refusals.noKeysInSource({ command: parent === prefix || prefix === '' ? undefined : command }),
   });
 }
