@@ -13,6 +13,7 @@ import {
 import { requireAgents, requireMaintenanceAgents } from '../../cluster/core/plan/require-agents.js';
 import { refuseOlderState } from '../../cluster/core/publish-specs.js';
 import { reachAll, runOnAllAgents } from '../../cluster/link/connect.js';
+import { SlowAgent } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
@@ -73,7 +74,9 @@ export async function observeTake(
       exit: 'unreachable',
       what: 'every member needs an agent before any of them is taken',
       where: silent.map(({ failure }) => failure.parts.what),
-      ...refusals.agentsMissing(),
+      ...(silent.every(({ failure }) => failure instanceof SlowAgent)
+        ? refusals.agentSlow({ node: silent[0]!.nodeAddress.name })
+        : refusals.agentsMissing()),
     });
   refuseUnsettled(statuses);
   if (topology.maintenance !== undefined)
