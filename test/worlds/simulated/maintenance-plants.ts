@@ -28,7 +28,7 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   },
   memberHealthIgnored: {
     breaks: ['I3'],
-    from: 9,
+    from: 21,
     plant: seenBy('defragment', (observed) => {
       const { cluster } = observed;
       if (cluster.kind === 'unknown') return observed;
@@ -49,7 +49,7 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   },
   leaderGoesFirst: {
     breaks: ['I15'],
-    from: 5,
+    from: 2,
     plant: seenBy('defragment', (observed) => ({
       ...observed,
       durations: { ...observed.durations, defragDue: Number.POSITIVE_INFINITY },
