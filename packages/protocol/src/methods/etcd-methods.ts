@@ -37,7 +37,7 @@ export const etcdMethods = defineMethods({
       by: z.string().min(1).max(200),
       /**
        * If true, the operator has accepted the downtime that a restart causes in a cluster with fewer than three
-       * members.
+       * members or, from agent level 8, in any cluster during a NOSPACE alarm.
        */
       stopsService: z.literal(true).optional(),
       /**
