@@ -101,7 +101,7 @@ function tell(lab: Lab): void {
     test('that is new and small is filled by a rejoin once a person has accepted it', async () => {
       await world.round(
         async () => {
-          await newDisk(host(), 256);
+          await newDisk(host(), 512);
           await accepted();
         },
         { replaced: [host()] },

@@ -10,6 +10,9 @@ import { RecentExits } from './recent-exits.js';
 /** A start counts as successful once etcd has been up for this long and is responding. */
 const lastingMs = 60_000;
 
+/** How long a crash is reported. */
+export const recentCrashMs = 10 * 60_000;
+
 export class ServiceHistory {
   private state:
     | { readonly kind: string; readonly pid: number | undefined; readonly sinceMs: number }
@@ -19,6 +22,8 @@ export class ServiceHistory {
   /** The member ID that the local etcd last reported. */
   private answeredAs: MemberId | undefined;
   private crashes = noCrashes;
+  /** When this agent noticed each recent crash. Unlike `crashes`, this survives a recovery. */
+  private crashTimes: number[] = [];
   private readonly recentExits: RecentExits;
 
   /** PID of the local etcd process that last responded. */
@@ -31,6 +36,10 @@ export class ServiceHistory {
   async observe(state: ServiceState, { etcd, memberId }: MemberSpec, nowMs: number): Promise<ServiceFacts> {
     const pid = 'pid' in state ? state.pid : undefined;
     const { clock, services } = this.host;
+    // An explicit start resets `exitsInARow`, so a planned restart does not count.
+    const hasExited = this.state?.pid !== undefined && this.state.pid !== pid;
+    if (hasExited && 'exitsInARow' in state && (state.exitsInARow ?? 0) > 0) this.crashTimes.push(nowMs);
+    this.crashTimes = this.crashTimes.filter((atMs) => nowMs - atMs < recentCrashMs);
     if (this.state === undefined || this.state.kind !== state.kind || this.state.pid !== pid)
       this.state = { kind: state.kind, pid, sinceMs: nowMs };
     const service = serviceFacts(state, services, {
@@ -63,7 +72,7 @@ export class ServiceHistory {
   }
 
   ends(): { readonly exits: ExitFacts; readonly crashes: CrashFacts } {
-    return { exits: this.recentExits.facts(), crashes: this.crashes };
+    return { exits: this.recentExits.facts(), crashes: { ...this.crashes, recent: this.crashTimes.length } };
   }
 
   /**
@@ -81,6 +90,7 @@ export class ServiceHistory {
   }
 
   forgetData(): Promise<void> {
+    this.crashTimes = [];
     return this.recentExits.forgetData();
   }
 }

@@ -9,6 +9,7 @@ import type { MaintenanceState } from './maintenance-state.js';
 import { etcdState, type ObservationHistory } from './observation-history.js';
 import { isQueued, maintenanceScope } from './plan/maintenance-scope.js';
 import type { ObservedState } from './plan/observed-state.js';
+import { recentCrashMs } from './service-history.js';
 
 /** The part of the healer's interface that is used to report this agent's status. */
 interface Healer {
@@ -150,6 +151,10 @@ function sentences(observed: ObservedState): HealStatus['seen'] {
     ],
     ['certificate', me.certificate.why],
   ];
+  // A single crash from which etcd has recovered needs no attention.
+  const { recent = 0 } = observed.crashes;
+  if (recent > 1)
+    lines.push(['crashes', `etcd crashed ${recent} times in the last ${timeText(recentCrashMs)}`]);
   if (exits.text !== '' && observed.crashes.notStarted === undefined)
     lines.push(['lastEnd', `last etcd log line: ${exits.text.slice(0, 400)}`]);
   if (observed.journal !== undefined)

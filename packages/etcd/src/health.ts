@@ -44,6 +44,7 @@ export interface VerdictInputs {
   /** Whether a TLS failure or CA mismatch requires operator action. */
   readonly trustDiffers?: boolean;
   readonly snapshotsOverdue?: boolean;
+  readonly diskSpaceLow?: boolean;
   readonly counts: VoterCounts;
   /** Whether at least one etcd endpoint or agent responded. */
   readonly anyAnswers: boolean;
@@ -66,7 +67,12 @@ export function verdictOf(inputs: VerdictInputs): Verdict {
   if (inputs.isStale === true || inputs.isTaking === true) return 'degraded';
   if (!bootstrapped) return 'failed';
   const isWhole =
-    missing === 0 && allAgents && alarms.length === 0 && !certificateEnds && !inputs.snapshotsOverdue;
+    missing === 0 &&
+    allAgents &&
+    alarms.length === 0 &&
+    !certificateEnds &&
+    !inputs.snapshotsOverdue &&
+    !inputs.diskSpaceLow;
   if (healthy === voters && inputs.isUnfinished !== true)
     return isWhole && !inputs.writesFail && !inputs.authChanged && !inputs.trustDiffers ? 'ok' : 'degraded';
   if (healthy >= quorum(voters)) return 'degraded';

@@ -82,7 +82,7 @@ export { connectAdmin } from './member-admin.js';
 export { connectReader, type EtcdReader } from './member-reader.js';
 export { flagNameOf, flagOf, optionPattern, reservedVariables, variableOf, whyReserved } from './options.js';
 export { hasQuorum, quorum, tolerates } from './quorum.js';
-export { effectiveQuota } from './quota.js';
+export { dataDiskBytesMin, effectiveQuota, walDiskBytesMin } from './quota.js';
 export type { RaftMembers, RaftRole } from './raft-members.js';
 export { membersAfter, noMembers, readSnapMembers } from './raft-members.js';
 export { optionsFor } from './renamed-options.js';

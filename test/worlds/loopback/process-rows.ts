@@ -3,7 +3,7 @@
  * whose store differs does not. And what must not be touched is not: data of another cluster, a disk that nobody knows.
  * Written once, run on each version of etcd.
  */
-import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import {
@@ -12,6 +12,7 @@ import {
   killAndWait,
   mountSmall,
   namesIn,
+  type SmallDisk,
   sleep,
   startProgram,
   type TestNode,
@@ -202,7 +203,7 @@ export function tellProcessRows(version: EtcdVersion): void {
     });
   });
 
-  test('a new empty disk is left alone until a person accepts it; then the member joins again onto it', async (context) => {
+  test('a new empty disk is used only after an operator accepts it; status and explain report when it is nearly full', async (context) => {
     const node = world.nodes[0]!;
     const [, other] = world.nodes;
     const oldId = await world.memberId(node);
@@ -220,12 +221,39 @@ export function tellProcessRows(version: EtcdVersion): void {
       const accept = ['node', 'accept-disk', node.name];
       await world.round(async () => void (await world.cluster.must(accept)), { repaired: [node] });
       world.expectRepaired(node, 'rejoinDataGone', oldId);
+      await reportsLowSpaceAndCrashes(node, disk);
     } finally {
       // The member that lived there is gone with it; this is the file's last test.
       await powerOff(node);
       disk.unmount();
     }
   });
+
+  async function reportsLowSpaceAndCrashes(node: TestNode, disk: SmallDisk): Promise<void> {
+    const status = (code: number) =>
+      waitFor(
+        `status to exit ${code} with every member healthy`,
+        async () => {
+          const outcome = await world.cluster.coordinator(['status']);
+          return outcome.code === code && outcome.stdout.includes('3 of 3 voters healthy') && outcome;
+        },
+        60_000,
+        500,
+      );
+    const log = join(disk.path, 'application.log');
+    writeFileSync(log, Buffer.alloc(statfsSync(disk.path).bavail * 4_096 - 200 * 1024 ** 2));
+    for (const _ of [1, 2]) await untouched(() => node.killEtcd());
+    const { stdout, stderr } = await status(3);
+    const explained = (await world.cluster.must(['explain', node.name])).stdout;
+    for (const text of [stdout + stderr, explained]) {
+      expect(text).toMatch(/the data disk has \d+ MiB free, but etcd needs at least 256 MiB/);
+      expect(text).toContain('etcd crashed 2 times in the last 10m');
+      expect(text).toContain(`df -h ${node.dataDir}`);
+      expect(text).not.toContain('no action needed');
+    }
+    rmSync(log);
+    await status(0);
+  }
 
   /** A round after which every member is the one that it was, and nothing was replaced. */
   async function untouched(fault: () => Promise<void>, ends: RoundEnd = {}): Promise<Round> {

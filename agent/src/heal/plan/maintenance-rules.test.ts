@@ -58,7 +58,7 @@ function state({
 /** Returns the planned step, or else the first reason why maintenance is waiting. */
 function outcome(situation: Situation): string | undefined {
   const { decision, waiting } = planHeal(state(situation));
-  const wait = waiting.find(({ rule }) => rule !== 'noSpace' && rule !== 'hostSilent');
+  const wait = waiting.find(({ rule }) => !['noSpace', 'hostSilent', 'lowDiskSpace'].includes(rule));
   return decision?.step.kind ?? (wait && `${wait.rule}/${wait.cause ?? ''}`);
 }
 

@@ -300,6 +300,8 @@ export interface ExitFacts {
 
 /** Crashes since etcd was last healthy, as counted by the service manager. */
 export interface CrashFacts {
+  /** The crashes of the last few minutes, including those from which etcd has recovered. */
+  readonly recent?: number;
   readonly inARow: number;
   /** The error message if the etcd binary could not be executed. */
   readonly notStarted: string | undefined;

@@ -9,6 +9,7 @@ import { disarmCorrupt, hostSilent, noSpace, quorumLost, removeOrphan } from './
 import { isStartRequested } from './conditions.js';
 import { continueRepair } from './continue-repair.js';
 import { defragment } from './defrag-rules.js';
+import { lowDiskSpace } from './disk-rules.js';
 import { dnsFailure } from './dns-rules.js';
 import {
   areGuardsTransient,
@@ -46,6 +47,7 @@ type Rule = (observed: ObservedState) => HealOutcome;
 
 /** All rules by name, in evaluation order. */
 export const healRules: Readonly<Record<string, Rule>> = {
+  lowDiskSpace,
   fence,
   operation: (observed) =>
     observed.me.underOperation === undefined ? stoppedForDefrag(observed) : operation(observed),

@@ -104,6 +104,7 @@ function clusterHealth(facts: MetricFacts, current: Current) {
     missing: wanted.filter((name) => !members.some(({ node, role }) => node === name && role === 'voter'))
       .length,
     alarms: cluster.kind === 'known' ? cluster.alarms : [],
+    diskSpaceLow: current.plan.waiting.some(({ rule }) => rule === 'lowDiskSpace'),
     snapshotsOverdue: Object.values(overdueBackups(facts)).includes(true),
     certificateEnds: [...certificateLifetimes(facts).values()].some((life) =>
       ['urgent', 'expired'].includes(classifyExpiry(life, facts.now)),

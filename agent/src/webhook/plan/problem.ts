@@ -6,6 +6,7 @@ export const problemTypes = [
   'repairBlocked',
   'alarmActive',
   'quotaFull',
+  'lowDiskSpace',
   'restoreUnfinished',
   'rolledBack',
   'snapshotsOverdue',

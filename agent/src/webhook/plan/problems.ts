@@ -30,6 +30,7 @@ const reportedSeparately = [
   'disarmCorrupt',
   'operation',
   'rolledBack',
+  'lowDiskSpace',
 ];
 const isAboutQuota = ({ rule, cause }: Waiting) => rule === 'quotaFull' || cause === 'noRetention';
 
@@ -46,6 +47,7 @@ export function findProblems(facts: ProblemFacts): Findings {
     repairBlocked: unlessPlanned(blockedRepair(facts)),
     alarmActive: ifMember(activeAlarms(observed)),
     quotaFull: unlessPlanned(fullQuota(facts)),
+    lowDiskSpace: ifMember(lowDiskSpace(facts)),
     restoreUnfinished: ifMember(unfinishedRestore(facts)),
     rolledBack: unlessPlanned(rolledBack(facts)),
     snapshotsOverdue: ifMember(snapshotsOverdue(facts)),
@@ -138,6 +140,17 @@ function fullQuota({ observed, waiting }: ProblemFacts): Check {
   if (!waiting.some(isAboutQuota)) return observed.cluster.kind === 'unknown' ? 'unknown' : [];
   const summary = 'the database is near its quota';
   return [{ summary, detail: 'the agents cannot free enough space', next: 'coordinator status' }];
+}
+
+function lowDiskSpace({ observed: { me }, waiting }: ProblemFacts): Check {
+  return waiting
+    .filter(({ rule }) => rule === 'lowDiskSpace')
+    .map(({ reason }) => ({
+      node: me.node,
+      summary: `${me.node} is running out of disk space`,
+      detail: reason,
+      next: `coordinator explain ${me.node}`,
+    }));
 }
 
 function unfinishedRestore({ observed, isChanging }: ProblemFacts): Check {

@@ -82,6 +82,12 @@ const giveRole = ({ evidence }: AdviceContext) => {
  * specific cause.
  */
 export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
+  lowDiskSpace: {
+    cause: 'disk space is low, and etcd exits when its disk is full',
+    next: (about) => [
+      `free up disk space without deleting etcd data; check usage on ${about.node}: df -h ${dirOf(about)}${about.evidence?.disk === 'WAL' ? '/member/wal/' : ''}`,
+    ],
+  },
   fence: {
     cause: 'this node was unreachable when the cluster was rebuilt by a restore or recovery',
     next: () => [`to update this node: ${coordinator()} restore --resume`],

@@ -84,7 +84,7 @@ function othersWords(
  */
 function nextWords({ own, isUnwanted }: ExplainInputs, now: Date, isWell: boolean): string[] {
   if (own.kind === 'silent') return ["no automatic action: this node's agent is unreachable"];
-  const { repair, next, waiting, view } = own.status;
+  const { repair, next, waiting, view, seen } = own.status;
   if (repair !== null) return [`repair in progress (${repair.rule}): ${repairText(repair, now)}`];
   if (next !== null) return [`${next.step} (${next.rule}): ${next.why}`];
   if (isUnwanted) return ['no action: an operator removed this node from the cluster'];
@@ -93,6 +93,8 @@ function nextWords({ own, isUnwanted }: ExplainInputs, now: Date, isWell: boolea
     return [
       `no action yet: etcd has been ${view.etcd} for ${ageText(view.etcdForMs)}; the agent will check again in a few seconds`,
     ];
+  if (seen.some(({ what }) => what === 'crashes'))
+    return ['no automatic action: etcd is running again; its log shows why it crashed'];
   return [
     isWell ? 'no action needed' : "no automatic action: this node's agent reports that etcd is healthy",
   ];

@@ -22,6 +22,8 @@ test('the etcd of a node that was removed on purpose is no trouble', () => {
       uploads: null,
       certificates: [],
       failedWrites: [],
+      lowDisks: [],
+      recentCrashes: [],
       rewrittenFiles: [],
       hardening: [],
       trust: { tlsFailures: [], stale: [] },

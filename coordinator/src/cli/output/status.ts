@@ -60,6 +60,8 @@ export function statusDocument(status: ClusterStatus) {
     staleState: status.stale ?? null,
     unfinished: status.unfinished ?? null,
     failedWrites: status.failedWrites,
+    lowDisks: status.lowDisks,
+    recentCrashes: status.recentCrashes,
     rewrittenFiles: status.rewrittenFiles,
     tlsFailures: status.trust.tlsFailures,
     staleTrust: status.trust.stale,
@@ -164,13 +166,13 @@ function leadingSections(status: ClusterStatus): readonly (readonly string[])[] 
         ? []
         : [`unfinished change: ${status.unfinished.action}`]),
       ...status.failedWrites.map(({ node, reason }) => `${node}: writes fail: ${reason}`),
+      ...[...status.lowDisks, ...status.recentCrashes].map(({ node, reason }) => `${node}: ${reason}`),
       ...(status.authDrift?.changes ?? []),
       ...trustLines(status.trust),
       ...pauseLines(status.healing),
       ...advice
-        // Skip the advice about paused healing. `pauseLines` already shows why healing is paused and when the pause
-        // expires.
-        .filter(({ situation }) => situation !== 'notPaused')
+        // The lines above already describe these, with their figures.
+        .filter(({ situation }) => situation !== 'notPaused' && situation !== 'lowDiskSpace')
         .map(({ nodes, cause }) => `${nodes.join(', ')}: ${cause}`),
     ],
   ];

@@ -35,6 +35,7 @@ export const stepTitles: ReadonlyMap<string, readonly [begun: string, done: stri
 );
 
 const healingTitles: Record<WaitRule, string> = {
+  lowDiskSpace: 'Disk space is low',
   fence: 'The cluster was re-created',
   operation: 'Restore or recovery',
   stopFormer: 'The data predates a restore',

@@ -1,4 +1,5 @@
 /** Pure functions that evaluate the preflight checks for the host's clock, disk, memory and snapshot prerequisites. */
+import { dataDiskBytesMin } from '@etcd-agent/etcd';
 import { sizeText } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { type Finding, finding, type NodeReport } from './findings.js';
@@ -6,11 +7,6 @@ import { type Finding, finding, type NodeReport } from './findings.js';
 /** Clock skew thresholds. etcd itself warns at one second, and a much larger skew disrupts certificates and leases. */
 const clockWarnMs = 1_000;
 const clockFailMs = 5_000;
-/**
- * Minimum free disk space. Below this threshold, the disk could fill up within hours: etcd's two preallocated WAL
- * segments alone take 128 MB by default.
- */
-const freeFailBytes = 256 * 1024 ** 2;
 /** The recommended free disk space: enough for two copies of a database that has reached etcd's default 2 GiB quota. */
 const freeWarnBytes = 4 * 1024 ** 3;
 /** Warn if the median fsync latency exceeds this value. etcd recommends a p99 below 10 ms for WAL writes. */
@@ -43,12 +39,12 @@ export function disk({ nodeAddress, facts: { disk: found } }: NodeReport): Findi
     ];
   const free = `${sizeText(found.freeBytes)} free`;
   const freeFinding =
-    found.freeBytes < freeFailBytes
+    found.freeBytes < dataDiskBytesMin
       ? finding(
           nodeAddress,
           'disk-free',
           'fail',
-          `${free}: etcd needs at least ${sizeText(freeFailBytes)} to start`,
+          `${free}: etcd needs at least ${sizeText(dataDiskBytesMin)} to start`,
           refusals.diskTooFull(nodeAddress),
         )
       : finding(

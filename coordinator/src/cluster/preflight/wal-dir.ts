@@ -1,4 +1,5 @@
 /** Collects and evaluates the preflight facts about a node's `walDir`. */
+import { walDiskBytesMin } from '@etcd-agent/etcd';
 import { type AgentMethods, type ResultOf, sizeText } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
@@ -7,8 +8,6 @@ import type { NodeLink } from '../link/dial-node.js';
 import { type Finding, finding } from './findings.js';
 import { fsyncWarnMs } from './judge-host.js';
 
-/** etcd preallocates two 64 MB segments. */
-const freeFailBytes = 160 * 1024 ** 2;
 /** etcd keeps at least five segments, and a quarantined WAL stays on the same disk. */
 const freeWarnBytes = 1024 ** 3;
 
@@ -45,8 +44,8 @@ function judgeWalDir(
     );
   const free = `${walDir} has ${sizeText(disk.freeBytes)} free`;
   const small = refusals.walDiskSmall({ walDir });
-  if (disk.freeBytes < freeFailBytes)
-    return fail(`${free}: etcd needs at least ${sizeText(freeFailBytes)}`, small);
+  if (disk.freeBytes < walDiskBytesMin)
+    return fail(`${free}: etcd needs at least ${sizeText(walDiskBytesMin)}`, small);
   const isSlow = disk.fsyncMsMedian > fsyncWarnMs;
   const latency = `fsync ${disk.fsyncMsMedian.toFixed(1)} ms median, ${disk.fsyncMsMax.toFixed(1)} ms worst`;
   return [

@@ -20,6 +20,11 @@ import { isPartlyApplied } from './unfinished-change.js';
 import { type UploadedSnapshots, uploadedSnapshots } from './uploaded-snapshots.js';
 import { countVoters, type VoterCounts, verdictOf } from './verdict.js';
 
+export interface NodeFinding {
+  readonly node: string;
+  readonly reason: string;
+}
+
 export interface ClusterStatus {
   readonly name: string;
   readonly record: ClusterRecord | undefined;
@@ -51,6 +56,9 @@ export interface ClusterStatus {
   readonly authDrift: StatusFacts['authDrift'];
   readonly stale: StatusFacts['stale'];
   readonly unfinished: StatusFacts['unfinished'];
+  readonly lowDisks: readonly NodeFinding[];
+  /** Does not affect the verdict, because each member may have recovered. */
+  readonly recentCrashes: readonly NodeFinding[];
   /** Members that can serve reads but failed the test write. */
   readonly failedWrites: readonly {
     readonly node: string;
@@ -95,6 +103,9 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
   const currentViews = agents.views.filter((view) => !missedRestore(view, record));
   const snapshots = scheduledSnapshots(topology.snapshots, currentViews, facts.scheduleHistory);
   const uploads = uploadedSnapshots(topology.snapshots, facts.uploads);
+  const lowDisks = healing.flatMap(({ node, waiting }) =>
+    waiting.filter(({ rule }) => rule === 'lowDiskSpace').map(({ reason }) => ({ node, reason })),
+  );
   const unwell = [
     ...missing,
     ...members.filter(({ health }) => health !== 'healthy'),
@@ -115,6 +126,7 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
       writesFail: failedWrites.length > 0,
       authChanged: facts.authDrift !== undefined,
       snapshotsOverdue: snapshots.overdue || uploads?.overdue === true,
+      diskSpaceLow: lowDisks.length > 0,
       counts: quorum,
       anyAnswers:
         observed?.endpoints.some((view) => view.status !== undefined) === true ||
@@ -131,7 +143,7 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     members,
     agents: agents.rows,
     withoutVoter: missing.map(({ name }) => name),
-    unwell: unwell?.name ?? failedWrites[0]?.node,
+    unwell: unwell?.name ?? failedWrites[0]?.node ?? lowDisks[0]?.node,
     healing,
     rewrittenFiles: agents.rewrittenFiles.filter(({ node }) => isWanted(node)),
     advice:
@@ -161,6 +173,10 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     stale,
     unfinished,
     failedWrites,
+    lowDisks,
+    recentCrashes: healing.flatMap(({ node, seen }) =>
+      seen.filter(({ what }) => what === 'crashes').map(({ text }) => ({ node, reason: text })),
+    ),
   };
 }
 

@@ -76,9 +76,19 @@ export type ServiceState =
    * etcd is running. systemd reports this state only after etcd has joined the cluster and signaled readiness, whereas
    * the built-in process manager does so as soon as the process starts.
    */
-  | { readonly kind: 'active'; readonly pid: number; readonly startedAt?: Date }
+  | {
+      readonly kind: 'active';
+      readonly pid: number;
+      readonly startedAt?: Date;
+      readonly exitsInARow?: number;
+    }
   /** etcd has started but is not ready yet. systemd reports this state until etcd has joined the cluster. */
-  | { readonly kind: 'activating'; readonly pid?: number; readonly startedAt?: Date }
+  | {
+      readonly kind: 'activating';
+      readonly pid?: number;
+      readonly startedAt?: Date;
+      readonly exitsInARow?: number;
+    }
   | { readonly kind: 'deactivating'; readonly pid?: number }
   /** etcd exited and will be restarted automatically. */
   | {

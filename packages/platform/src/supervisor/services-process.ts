@@ -145,7 +145,7 @@ class Supervisor implements ServiceManager {
         const { pid } = phase.process.identity;
         return phase.stopping
           ? { kind: 'deactivating', pid }
-          : { kind: 'active', pid, startedAt: phase.startedAt };
+          : { kind: 'active', pid, startedAt: phase.startedAt, exitsInARow: this.failures };
       }
       case 'waiting':
         return {

@@ -65,6 +65,7 @@ export function stateFromProperties(
   const withPid = pid > 0 ? { pid } : {};
   const started = startedAt(Number(value('ExecMainStartTimestampMonotonic')), now, monotonicMsAtNow);
   const exitsInARow = Number(value('NRestarts')) || 0;
+  const restarted = exitsInARow > 0 ? { exitsInARow } : {};
   switch (value('ActiveState')) {
     case 'active':
     case 'reloading':
@@ -74,13 +75,14 @@ export function stateFromProperties(
             kind: 'active',
             pid,
             ...started,
+            ...restarted,
           }
         : { kind: 'unknown', why: 'systemd reports the unit as active, but it has no main PID' };
     case 'activating':
       return value('SubState').startsWith('auto-restart')
         ? { kind: 'restarting', lastExit: lastExit(shown), exitsInARow: exitsInARow }
         : // Until the new process has a PID, the reported start time is that of the previous process, so omit it.
-          { kind: 'activating', ...withPid, ...(pid > 0 ? started : {}) };
+          { kind: 'activating', ...withPid, ...(pid > 0 ? started : {}), ...restarted };
     case 'deactivating':
       return { kind: 'deactivating', ...withPid };
     case 'failed':

@@ -12,6 +12,7 @@ export function needsPerson({ rule, cause }: Pick<Waiting, 'rule' | 'cause'>): b
 
 /** Applies to a wait without a cause. */
 const byRule: Readonly<Record<WaitRule, boolean>> = {
+  lowDiskSpace: true,
   fence: true,
   operation: true,
   stopFormer: false,

@@ -6,6 +6,7 @@
 
 /** Names of the self-healing rules that can be blocked, as shown by `coordinator events`. */
 export const waitRules = [
+  'lowDiskSpace',
   'fence',
   'operation',
   'stopFormer',
