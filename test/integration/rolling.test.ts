@@ -181,10 +181,13 @@ describe('a running cluster of three', () => {
     for (const { name } of world.nodes) expect(world.cluster.etcdPids()[name]).not.toBe(pids[name]);
     const [down] = await world.followers();
     await world.round(async () => {
+      // On a busy machine, the agent could restart the member before the command checks it.
+      await world.cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'test']);
       hang(down!);
       const refused = await world.cluster.coordinator(['restart', canary.name, '--yes']);
       expect(refused.code, describeOutcome(refused)).toBe(6);
       expect(refused.stderr).toContain(`${down!.name} is not healthy`);
+      await world.cluster.must(['heal', 'resume']);
     });
   });
 
