@@ -247,7 +247,7 @@ export function tellProcessRows(version: EtcdVersion): void {
     const explained = (await world.cluster.must(['explain', node.name])).stdout;
     for (const text of [stdout + stderr, explained]) {
       expect(text).toMatch(/the data disk has \d+ MiB free, but etcd needs at least 256 MiB/);
-      expect(text).toContain('etcd crashed 2 times in the last 10m');
+      expect(text).toContain('etcd crashed 2 times in the last 10 min');
       expect(text).toContain(`df -h ${node.dataDir}`);
       expect(text).not.toContain('no action needed');
     }
