@@ -52,7 +52,9 @@ export class ServiceHistory {
     const crashes = crashFacts(state, clock.now());
     await this.recentExits.observe(etcd.dataDir, service, `${this.state.sinceMs}/${crashes?.inARow}`);
     this.crashes = crashes ?? { ...this.crashes, againInMs: undefined };
-    return { ...service, hasServed: pid !== undefined && pid === this.servingPid };
+    // The unit has Type=notify, so systemd knows that etcd has served even if this agent started later.
+    const wasReady = services.kind === 'systemd' && state.kind === 'active';
+    return { ...service, hasServed: wasReady || (pid !== undefined && pid === this.servingPid) };
   }
 
   /** Clears the failure history once etcd is healthy or has been running for longer than `lastingMs`. */
