@@ -1,8 +1,8 @@
 /** Produces the result of `status`. The live views use the same function, so they cannot disagree with it. */
+import { adviceOn } from '../../base/advice/advice.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { View } from '../../base/view.js';
 import { readLostCluster } from '../../cluster/core/lost-cluster.js';
-import { adviceOnNodes } from '../../cluster/core/node-advice.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { type ClusterStatus, clusterStatus } from '../../cluster/status/cluster-status.js';
 import { gatherStatus, type StatusFacts } from '../../cluster/status/gather.js';
@@ -37,7 +37,7 @@ export async function statusReport(cluster: Cluster): Promise<StatusReport> {
     notes: [
       ...(await keyPermissionWarnings(cluster.state)),
       ...(isLost && !isRebuilding ? [`the cluster is being rebuilt; ${refusals.undoRebuild().next}`] : []),
-      ...noSpaceNotesIfStale(found),
+      ...noSpaceNotesIfStale(found, cluster),
       ...(isRebuilding
         ? [`the cluster is being rebuilt; next: ${restore.next}`]
         : statusNotes(found, facts.agents.notes)),
@@ -47,9 +47,9 @@ export async function statusReport(cluster: Cluster): Promise<StatusReport> {
 }
 
 /** A stale state directory hides all other advice, but the NOSPACE remedy works without a refresh and comes first. */
-function noSpaceNotesIfStale({ stale, alarms, healing }: ClusterStatus): readonly string[] {
+function noSpaceNotesIfStale({ stale, alarms }: ClusterStatus, { topology }: Cluster): readonly string[] {
   if (stale === undefined || !alarms.some(({ type }) => type === 'NOSPACE')) return [];
-  const advice = adviceOnNodes(healing, []).find(({ situation }) => situation === 'noSpace');
-  const next = advice?.next ?? [refusals.alarmOf({ type: 'NOSPACE' }).next];
+  const evidence = { automatic: topology.maintenance !== undefined };
+  const { next } = adviceOn('noSpace', { node: 'NODE', evidence });
   return ['a NOSPACE alarm is active, so etcd is rejecting writes', ...next.map((line) => `next: ${line}`)];
 }

@@ -86,7 +86,8 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
   const wantedAgents = agents.rows.filter(({ name }) => isWanted(name));
   const healing = agents.healing
     .filter(({ node }) => isWanted(node))
-    .map((each) => withoutRefutedLoss(each, members));
+    .map((each) => withoutRefutedLoss(each, members))
+    .map((each) => withoutDisarmedAlarm(each, alarms));
   const certificates = certificateRows([...agents.certificates, ...facts.certificates], facts.at);
   const failedWrites = (observed?.endpoints ?? []).flatMap(({ name, writeError }) =>
     writeError === undefined ? [] : [{ node: name, kind: writeError.kind, reason: writeError.reason }],
@@ -187,6 +188,12 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
 function withoutRefutedLoss(status: HealStatus, members: readonly MemberRow[]): HealStatus {
   const serves = members.some(({ name, health }) => name === status.node && health === 'healthy');
   return serves ? { ...status, waiting: status.waiting.filter(({ rule }) => rule !== 'quorumLost') } : status;
+}
+
+/** An agent reports NOSPACE until its next round, and its advice would discard history for no reason. */
+function withoutDisarmedAlarm(status: HealStatus, alarms: readonly AlarmRow[]): HealStatus {
+  if (alarms.some(({ type }) => type === 'NOSPACE')) return status;
+  return { ...status, waiting: status.waiting.filter(({ rule }) => rule !== 'noSpace') };
 }
 
 /** Such an agent still suspends healing, even if its member is healthy. */
