@@ -5,10 +5,10 @@ import { runRealPair } from '../worlds/pairs/run-real-pair.js';
 import { pairs } from '../worlds/pairs/tables.js';
 
 test.each([
-  ['interrupted-restore+host-dead', '3.7.5'],
-  ['paused-healing+host-dead@other', '3.5.30'],
-  ['nospace+host-dead', '3.5.16'],
-  ['interrupted-rotation+stale-state', '3.5.30'],
-] as const)('the agents or the printed commands end %s', async (name, version) => {
-  await runRealPair(pairs.find((pair) => pair.name === name)!, askedOr(version));
+  'interrupted-restore+host-dead',
+  'paused-healing+host-dead@other',
+  'nospace+host-dead',
+  'interrupted-rotation+stale-state',
+])('the agents or the printed commands end %s', async (name) => {
+  await runRealPair(pairs.find((pair) => pair.name === name)!, askedOr('3.7.5'));
 });
