@@ -172,6 +172,37 @@ function tell(lab: Lab): void {
       for (const [at, host] of lab.hosts.entries()) expect(await mainPid(host, 'etcd')).not.toBe(before[at]);
       expect(await keys()).toBe('app/a b');
     });
+
+    test('an offline defragmentation blocks starts, survives a power cut and keeps the file owner', async () => {
+      const [tool, hold] = ['/usr/bin/etcdctl', '/run/hold-defrag'];
+      const big = Array.from({ length: 17 }, (_, at) => `big/${at}`);
+      const credentials =
+        '--cacert=etcd-root-ca.pem --cert=etcd.pem --key=etcd-key.pem --command-timeout=60s';
+      const put = `ETCDCTL_API=3 etcdctl --endpoints=https://${etcd0.address}:2379 ${credentials} put`;
+      const fill = `for key; do yes | head -c 1048576 | ${put} $key || exit; done`;
+      await etcd0.must('env', '-C', '/etc/etcd', 'sh', '-c', fill, 'sh', ...big);
+      await etcd1.must('mv', tool, `${tool}.real`);
+      const wait = `while [ "$1" = defrag ] && [ -e ${hold} ]; do touch ${hold}.seen; sleep 0.1; done`;
+      etcd1.write(tool, `#!/bin/sh\n${wait}\nexec ${tool}.real "$@"\n`);
+      await etcd1.must('sh', '-c', `chmod 755 ${tool} && touch ${hold} && sync`);
+
+      const interrupted = lab.coordinator(['defrag', etcd1.name]);
+      await until('the tool runs', partMsMax, async () =>
+        (await etcd1.run('test', '-e', `${hold}.seen`)).code === 0 ? { value: undefined } : { notYet: 'no' },
+      );
+      await etcd1.run('systemctl', 'start', 'etcd');
+      expect(await property(etcd1, 'etcd', 'MainPID')).toBe('0');
+      await reboot([etcd1]);
+      await interrupted;
+      await whole(lab);
+
+      expect((await coordinator(0, 'defrag', etcd1.name)).stdout).toContain('offline');
+      expect(await etcd1.must('stat', '-c', '%a %U:%G', `${dataDir}/member/snap/db`)).toBe('600 etcd:etcd');
+      expect(await etcd1.must('ls', `${dataDir}/member`)).toBe('snap\nwal');
+      expect(await etcdctl(etcd1, 'del', 'big/', '--prefix')).toBe(String(big.length));
+      await etcd1.must('mv', `${tool}.real`, tool);
+      expect(await keys()).toBe('app/a b');
+    });
   });
 
   describe('a restore', () => {
