@@ -210,10 +210,13 @@ function clusterObstacle(scope: MaintenanceScope, need: Need): Obstacle {
     ...othersInFlight(cluster, observed).map(({ node, id }) => `${node || id} is still joining`),
   ];
   const unhealthy = cluster.members.filter(({ id }) => !cluster.healthy.includes(id));
+  // A blocked member still votes, so reads can succeed although fewer than a quorum of the voters serve.
+  const voters = cluster.members.filter(({ role }) => role === 'voter');
+  const hasQuorum = voters.filter(({ id }) => cluster.healthy.includes(id)).length >= quorum(voters.length);
   const [problem] = [
     ...(blocks('peerRepairing', repairMs) ? missing.map(({ node }) => `${node} is not a member yet`) : []),
     ...(blocks('memberMissing', repairMs) ? repairs : []),
-    ...(blocks('memberMissing', absenceMs)
+    ...(!hasQuorum || blocks('memberMissing', absenceMs)
       ? unhealthy.map(({ node, id }) => `${node || id} is not healthy`)
       : []),
     ...(cluster.leader === 'none' ? ['the cluster has no leader'] : []),

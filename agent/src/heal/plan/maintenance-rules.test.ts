@@ -272,6 +272,7 @@ describe('during NOSPACE with a part missing', () => {
       { peers: [peer(0, { sights: [sight] }), silent(1)] },
       'defragment/agents',
     ],
+    ['a minority of the members', { cluster: { ...oneDown, healthy: [id(2)] } }, 'defragment/members'],
     ['a minority of the agents', { peers: [silent(0), silent(1)] }, 'defragment/agents'],
   ])('defragmentation with %s', (_, situation, expected) => {
     expect(outcome({ ...alarmed, ...situation })).toBe(expected);
