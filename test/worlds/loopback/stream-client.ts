@@ -18,7 +18,7 @@ import {
 import { type EtcdCredentials, etcdCredentials } from './etcd-access.js';
 import type { Writer } from './writer.js';
 
-export interface StreamOptions {
+interface StreamOptions {
   /** Each lease has its own connection to a random member. Default: 3. */
   readonly leases?: number;
   /**
@@ -32,7 +32,7 @@ export interface StreamOptions {
   readonly credentials?: EtcdCredentials;
 }
 
-export interface StreamReport {
+interface StreamReport {
   /** Leases that etcd revoked. */
   readonly expired: number;
   /** Leases that etcd revoked or that had no renewal for a whole TTL. Lock libraries give up in both cases. */
