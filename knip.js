@@ -41,6 +41,7 @@ export default {
         'selinux/main.ts',
         'worlds/browser/{install,screenshot}.ts',
         'worlds/careless/main.ts',
+        'worlds/simulated/run-pair.ts',
         'worlds/pairs/main.ts',
         'worlds/{kubernetes,legacy,prometheus,s3,userland}/install.ts',
       ],

@@ -20,10 +20,7 @@ import { isPartlyApplied } from './unfinished-change.js';
 import { type UploadedSnapshots, uploadedSnapshots } from './uploaded-snapshots.js';
 import { countVoters, type VoterCounts, verdictOf } from './verdict.js';
 
-export interface NodeFinding {
-  readonly node: string;
-  readonly reason: string;
-}
+type NodeFinding = { readonly node: string; readonly reason: string };
 
 export interface ClusterStatus {
   readonly name: string;
