@@ -39,6 +39,44 @@ function withAgentsOf(commit: string, tests: () => void): void {
   });
 }
 
+withAgentsOf('15b0a96f', () => {
+  const large = 'x'.repeat(1024 ** 2);
+  const put = async (key: string) =>
+    runProgram(cluster.binaries.etcdctl, ['put', key, '--command-timeout=30s'], {
+      env: await cluster.etcdctlVariables(),
+      stdin: large,
+    });
+
+  test('`emergencyRetention: auto` is refused before anything changes', async () => {
+    const before = [cluster.record(), storedTopology()];
+    const outcome = await apply((text) => `${text}maintenance: { emergencyRetention: auto }\n`);
+    expectEnd(outcome, 6, 'requires a newer etcd-agent on etcd0, etcd1');
+    expect([cluster.record(), storedTopology()]).toEqual(before);
+  });
+
+  test('defrag works offline on the current agent, and online with a warning on the older ones', async () => {
+    for (let key = 0; key < 17; key++) expectEnd(await put(`/live/${key}`), 0);
+    const { stdout, stderr } = await cluster.must(['-o', 'json', 'defrag']);
+    const methods = JSON.parse(stdout).members.map(
+      ({ node, method }: Record<string, string>) => `${node} ${method}`,
+    );
+    expect(methods.sort()).toEqual(['etcd0 online', 'etcd1 online', 'etcd2 offline']);
+    expect(stdout + stderr).toContain('its agent is too old');
+  });
+
+  test('older and current agents end a NOSPACE alarm together', async () => {
+    const withQuota = (text: string) => text.replace('etcd: {', 'etcd: { quotaBackendBytes: 48MiB,');
+    expectEnd(await apply((text) => `${withQuota(text)}maintenance: { emergencyRetention: 1 }\n`), 0);
+    await cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'test']);
+    const isFull = async () => (await put('/live/0')).stderr.includes('space exceeded');
+    await waitFor('NOSPACE', isFull, 120_000);
+    await cluster.must(['heal', 'resume']);
+    await waitFor('a write', async () => (await put('/live/0')).code === 0, 180_000, 1_000);
+  });
+
+  test('the older coordinator still reads the state and the current agent', expectOlderCoordinatorReads);
+});
+
 withAgentsOf('9bfa68d', () => {
   test('status shows the version of each agent', async () => {
     const current = /\d+\.\d+\.\d+/.exec((await runProgram(programs.agent, ['--version'])).stdout)![0];
@@ -111,11 +149,7 @@ withAgentsOf('9bfa68d', () => {
     for (const node of cluster.nodes) expectEnd(await cluster.etcdctl(['get', 'key'], [node]), 0);
   });
 
-  test('the older coordinator still reads the state and the current agent', async () => {
-    const older = (...args: string[]) =>
-      runProgram(release.coordinator, ['--state', cluster.stateDir, ...args]);
-    for (const args of [['status'], ['heal', 'status'], ['events']]) expectEnd(await older(...args), 0);
-  });
+  test('the older coordinator still reads the state and the current agent', expectOlderCoordinatorReads);
 });
 
 withAgentsOf('27d9949', () => {
@@ -141,6 +175,13 @@ withAgentsOf('27d9949', () => {
     expect((await cluster.must(['status'])).stderr).not.toContain('next:');
   });
 });
+
+async function expectOlderCoordinatorReads(): Promise<void> {
+  const older = (...args: string[]) =>
+    runProgram(release.coordinator, ['--state', cluster.stateDir, ...args]);
+  await waitFor('a healthy cluster', async () => (await older('status')).code === 0, 60_000, 500);
+  for (const args of [['heal', 'status'], ['events']]) expectEnd(await older(...args), 0);
+}
 
 function storedTopology(): string {
   return readFileSync(join(cluster.stateDir, 'cluster.yaml'), 'utf8');

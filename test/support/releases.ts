@@ -59,9 +59,12 @@ async function bundle(commit: string, source: string): Promise<void> {
       outfile: join(out, 'bundle', 'main.cjs'),
       bundle: true,
       platform: 'node',
-      alias: Object.fromEntries(
-        projects.map((path) => [`@etcd-agent/${basename(path)}`, join(source, path, 'src', 'index.ts')]),
-      ),
+      alias: {
+        ...Object.fromEntries(
+          projects.map((path) => [`@etcd-agent/${basename(path)}`, join(source, path, 'src', 'index.ts')]),
+        ),
+        '@etcd-agent/offsite/formats': join(source, 'packages', 'offsite', 'src', 'formats', 'index.ts'),
+      },
       nodePaths: projects.map((path) => join(root, path, 'node_modules')),
       define: {
         'import.meta.dirname': '__dirname',
