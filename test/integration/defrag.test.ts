@@ -136,6 +136,8 @@ async function expectOfflineDefrag(): Promise<void> {
   const results = await underClients(defrag);
   expect(results.map(({ method }) => method)).toEqual(['offline', 'offline', 'offline']);
   for (const { beforeBytes, afterBytes } of results) expect(afterBytes).toBeLessThan(beforeBytes);
+  // The file is preallocated, so its length would overstate the live data by up to 16 MiB.
+  for (const { afterBytes } of results) expect(afterBytes).toBeLessThan((liveKeys + 6) * mebibyte);
   expect(statSync(databaseOf(node))).toMatchObject({ mode, uid, gid });
   await expectIntact();
   const events = cluster.nodes.flatMap(eventsOf);

@@ -58,12 +58,11 @@ export const linuxDatabaseFile: DatabaseFile = {
     await chmod(copy, original.mode & 0o777);
     await chownAndSyncTree(copy, { uid: original.uid, gid: original.gid });
     return async () => {
-      const [current, { size }] = await Promise.all([lstat(path), lstat(copy)]);
+      const current = await lstat(path);
       if (current.ino !== original.ino || current.mtimeMs !== mtimeMs)
         throw new Error(`${path} changed during the defragmentation and was not replaced`);
       await rename(copy, path);
       await syncDirectory(dirname(path));
-      return size;
     };
   },
 

@@ -180,19 +180,20 @@ export class OfflineDefrag {
       await this.start(job, pid);
       return { installed };
     });
-    await this.catchUp(job);
+    const fileBytes = await this.catchUp(job);
     await this.unstage(dataDir);
-    return installed;
+    await installed;
+    return fileBytes;
   }
 
-  private async install(copied: Promise<() => Promise<number>>): Promise<number> {
+  private async install(copied: Promise<() => Promise<void>>): Promise<void> {
     try {
       const replace = await copied;
       if (await this.isEtcdUp()) throw new Error('etcd was started during the defragmentation');
-      return await replace();
+      await replace();
     } catch (error) {
       this.copying.signal.throwIfAborted();
-      return this.fail(error);
+      this.fail(error);
     }
   }
 
@@ -219,8 +220,11 @@ export class OfflineDefrag {
     this.phase = 'starting';
   }
 
-  /** A linearizable read succeeds only after the member has applied every committed entry. */
-  private async catchUp({ connection, fileBytes }: Job): Promise<void> {
+  /**
+   * A linearizable read succeeds only after the member has applied every committed entry. Returns the size that counts
+   * toward the quota; the file itself is longer, because it grows in steps of 16 MiB.
+   */
+  private async catchUp({ connection, fileBytes }: Job): Promise<number> {
     const { clock, connectEtcd } = this.host;
     const [beganMs, forMs] = [clock.monotonicMs(), catchUpMsMax + fileBytes * loadMsPerByte];
     const admin = await connectEtcd(connection);
@@ -229,7 +233,7 @@ export class OfflineDefrag {
         this.closing.signal.throwIfAborted();
         try {
           await admin.linearizableRead();
-          return;
+          return (await admin.status()).dbSizeBytes;
         } catch (error) {
           if (!(error instanceof EtcdError)) throw error;
           const waitedMs = clock.monotonicMs() - beganMs;

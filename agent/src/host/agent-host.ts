@@ -63,13 +63,13 @@ export interface DatabaseFile {
   isStaged(dataDir: string): Promise<boolean>;
   /**
    * Writes a defragmented copy to the staging directory while etcd is stopped. The returned function durably replaces the
-   * database with the copy, and returns its size.
+   * database with the copy.
    */
   defragment(
     tool: string,
     dataDir: string,
     limits: { readonly timeoutMs: number; readonly signal: AbortSignal },
-  ): Promise<() => Promise<number>>;
+  ): Promise<() => Promise<void>>;
   /** Empties the staging directory. */
   discardCopy(dataDir: string): Promise<void>;
   unstage(dataDir: string): Promise<void>;

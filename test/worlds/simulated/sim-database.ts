@@ -42,7 +42,6 @@ export function simDatabase({ disk, process, clock, defragmentMs, onStep }: Part
       return async () => {
         if ((await withData(dataDir, (data) => data)) !== original) throw new Error('the database changed');
         defragmentSpace(original.applied.space);
-        return original.applied.space.fileBytes;
       };
     },
     discardCopy: async () => {},
