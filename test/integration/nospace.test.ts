@@ -76,6 +76,19 @@ async function fill(keyOf: (count: number) => string = () => '/large'): Promise<
   await waitFor('a NOSPACE alarm', isFull, waitMs, 1);
 }
 
+/** File sizes differ between members, so the alarm alone does not mean that this member is full. */
+async function fillMember(admin: EtcdAdmin): Promise<void> {
+  await fill();
+  const isFull = async () => {
+    if ((await admin.status()).dbSizeBytes > 0.97 * quotaBytes) return true;
+    for (const alarm of await admin.alarms()) await admin.disarm(alarm);
+    await put('/large', large.slice(0, 128 * 1024), admin);
+    return false;
+  };
+  await waitFor('a full member', isFull, waitMs, 1);
+  await fill();
+}
+
 async function killHost(node: Node): Promise<void> {
   await node.endAgent();
   await node.killEtcd();
@@ -127,7 +140,7 @@ async function untilHealthy(admin: EtcdAdmin): Promise<void> {
 describe('without maintenance', () => {
   test('with a host dead, the printed commands restore writes, and the member is defragmented when it returns', async () => {
     const dead = cluster.nodes[2]!;
-    await fill();
+    await fillMember(admins[2]!);
     await killHost(dead);
     await untilHealthy(admins[0]!);
     await followStatus();
@@ -214,11 +227,23 @@ describe('with emergencyRetention: auto and one large key', () => {
   });
 });
 
-test('if live keys fill the quota, quota set works with a host dead or an agent stopped, and a rerun finishes it', async () => {
+/** Kills an `apply` after it has changed the settings of one member. */
+async function interruptApply(): Promise<void> {
+  cluster.writeTopology(
+    readFileSync(cluster.topologyFile, 'utf8').replace('etcd: { ', '$&snapshotCount: 50000, '),
+  );
+  const apply = cluster.startCoordinator(['apply', '-f', cluster.topologyFile, '--yes']);
+  apply.onLine((line) => /^Restart \w+: done/.test(line) && apply.kill('SIGKILL'));
+  await apply.ended;
+  for (const admin of admins) await untilHealthy(admin);
+}
+
+test('if live keys fill the quota after an interrupted apply, quota set works with a host dead or an agent stopped', async () => {
   writeTopology();
   await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
   const missing = cluster.nodes[2]!;
   const setQuota = (size: string) => cluster.coordinator(['-o', 'json', 'quota', 'set', size, '--yes']);
+  await interruptApply();
   await fill((count) => `/live/${count}`);
 
   await missing.endAgent();
@@ -233,6 +258,10 @@ test('if live keys fill the quota, quota set works with a host dead or an agent 
 
   await missing.startAgent();
   await untilHealthy(admins[2]!);
+  const status = await cluster.coordinator(['status']);
+  expectEnd(status, 3);
+  expect(status.stdout).toContain(`${missing.name}: still uses the previous, smaller quota`);
+  expect(printedCommands(status)[0]).toEqual(['quota', 'set', String(64 * 1024 ** 2)]);
   const finished = await setQuota('64MiB');
   expectEnd(finished, 0);
   expect(JSON.parse(finished.stdout).restarted).toEqual([missing.name]);

@@ -46,7 +46,9 @@ export async function alarmDisarm(context: CommandContext, type: string | undefi
     notes: [
       ...(left.length === 0
         ? []
-        : [`${left.map((alarm) => alarm.type).join(', ')} is still active: ${refusals.alarmActive().next}`]),
+        : [
+            `${left.map((alarm) => alarm.type).join(', ')} is ${left.some((alarm) => alarm.type === plan[0]!.type) ? 'active again' : 'still active'}: ${refusals.alarmActive().next}`,
+          ]),
       ...down.map(
         (node) =>
           `${node} is not healthy; if it returns with a full database, it raises the alarm again until it is defragmented`,

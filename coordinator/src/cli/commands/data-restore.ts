@@ -45,7 +45,7 @@ export async function dataRestore(
     throw new Failure({
       exit: 'usage',
       what: 'specify exactly one of --from and --revision',
-      ...refusals.restoreUsage(),
+      ...refusals.restoreUsage(flags.all === true ? { keys: '--all' } : {}),
     });
   // Reject an invalid prefix before the download.
   restoreRanges(prefix);

@@ -60,6 +60,7 @@ export function statusDocument(status: ClusterStatus) {
     staleState: status.stale ?? null,
     unfinished: status.unfinished ?? null,
     failedWrites: status.failedWrites,
+    missedQuota: status.missedQuota ?? null,
     lowDisks: status.lowDisks,
     recentCrashes: status.recentCrashes,
     rewrittenFiles: status.rewrittenFiles,
@@ -165,6 +166,7 @@ function leadingSections(status: ClusterStatus): readonly (readonly string[])[] 
       ...(status.unfinished === undefined || record?.underWay !== undefined
         ? []
         : [`unfinished change: ${status.unfinished.action}`]),
+      ...(status.missedQuota?.nodes ?? []).map((node) => `${node}: still uses the previous, smaller quota`),
       ...status.failedWrites.map(({ node, reason }) => `${node}: writes fail: ${reason}`),
       ...[...status.lowDisks, ...status.recentCrashes].map(({ node, reason }) => `${node}: ${reason}`),
       ...(status.authDrift?.changes ?? []),
@@ -212,8 +214,13 @@ export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]
   const resume = [
     ...(status.unfinished === undefined ? upgrade : [status.unfinished.next]),
     ...resumeRotation(rotation),
+    ...(status.missedQuota === undefined ? [] : [refusals.otherQuotaRuns(status.missedQuota).next]),
   ];
-  const lost = verdict === 'noQuorum' ? adviceOn('quorumLost', { node: 'NODE' }).next : [];
+  // A restore stops the members on purpose, and the agents do not start them until it is resumed.
+  const lost =
+    verdict === 'noQuorum' && record.underWay === undefined
+      ? adviceOn('quorumLost', { node: 'NODE' }).next
+      : [];
   const next = new Set([...resume, ...status.trust.next, ...lost, ...advice.flatMap((each) => each.next)]);
   if (record.adoption !== undefined) next.add(refusals.finishAdoption().next);
   if (verdict === 'unreachable') next.add(readdressAdvice());
@@ -233,14 +240,19 @@ export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]
   const commands = withoutCommand([...next], 'status').map((line) => `next: ${line}`);
   // `explain` describes repairs, so it does not help if all nodes are healthy.
   const explain =
-    (isBackupOverdue(status) || status.unfinished !== undefined) && status.unwell === undefined
+    (isBackupOverdue(status) || (status.unfinished ?? status.missedQuota) !== undefined) &&
+    status.unwell === undefined
       ? []
       : [
           `next: ${refusals.memberUnhealthy({ node: unwell }).next}   # shows the node's repair status and suggested actions`,
         ];
   return verdict === 'ok'
     ? commands
-    : [...agentNotes, ...new Set([...alarmNotes(alarms), ...commands]), ...explain];
+    : [
+        ...agentNotes,
+        ...new Set([...(status.missedQuota === undefined ? alarmNotes(alarms) : []), ...commands]),
+        ...explain,
+      ];
 }
 
 function isBackupOverdue({ snapshots, uploads }: ClusterStatus): boolean {

@@ -1,5 +1,5 @@
 /** Computes the cluster status independently of the output format. This module has no side effects. */
-import type { EtcdErrorKind, Member } from '@etcd-agent/etcd';
+import { type EtcdErrorKind, effectiveQuota, type Member } from '@etcd-agent/etcd';
 import type { HealStatus } from '@etcd-agent/protocol';
 import type { ExitName } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
@@ -53,6 +53,8 @@ export interface ClusterStatus {
   readonly authDrift: StatusFacts['authDrift'];
   readonly stale: StatusFacts['stale'];
   readonly unfinished: StatusFacts['unfinished'];
+  /** Set if these nodes were down when the quota was raised to `bytes`. They would raise NOSPACE too early. */
+  readonly missedQuota?: { readonly nodes: readonly string[]; readonly bytes: number } | undefined;
   readonly lowDisks: readonly NodeFinding[];
   /** Does not affect the verdict, because each member may have recovered. */
   readonly recentCrashes: readonly NodeFinding[];
@@ -104,6 +106,7 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
   const lowDisks = healing.flatMap(({ node, waiting }) =>
     waiting.filter(({ rule }) => rule === 'lowDiskSpace').map(({ reason }) => ({ node, reason })),
   );
+  const missedQuota = missedQuotaChange(facts);
   const unwell = [
     ...missing,
     ...members.filter(({ health }) => health !== 'healthy'),
@@ -118,6 +121,7 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
       isTaking,
       isUnfinished:
         (unfinished !== undefined && isPartlyApplied(unfinished, record)) ||
+        missedQuota !== undefined ||
         healing.some((each) => missedEndOfRestore(each, record)),
       tlsHidesQuorum: trust.hidesQuorum,
       trustDiffers: trust.next.length > 0,
@@ -150,6 +154,8 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
         : adviceOnNodes(healing, nodeAddresses, (node) => remedyFor(node, trust))
             // The agents only watch because of the adoption, not because of the topology.
             .filter(({ situation }) => !isTaking || situation !== 'mode')
+            // That advice would discard history, or suggest a quota that is based on the previous one.
+            .filter(({ situation }) => missedQuota === undefined || !aboutQuota.includes(situation))
             .map((each) => (2 * quorum.healthy > quorum.voters ? forClusterWithQuorum(each) : each)),
     reachability: reachabilityRows(agents.views),
     snapshots,
@@ -171,6 +177,7 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     stale,
     unfinished,
     failedWrites,
+    missedQuota,
     lowDisks,
     recentCrashes: healing.flatMap(({ node, seen }) =>
       seen.filter(({ what }) => what === 'crashes').map(({ text }) => ({ node, reason: text })),
@@ -185,6 +192,19 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
 function withoutRefutedLoss(status: HealStatus, members: readonly MemberRow[]): HealStatus {
   const serves = members.some(({ name, health }) => name === status.node && health === 'healthy');
   return serves ? { ...status, waiting: status.waiting.filter(({ rule }) => rule !== 'quorumLost') } : status;
+}
+
+const aboutQuota: readonly string[] = ['noSpace', 'quotaFull', 'noRetention'];
+
+function missedQuotaChange({ cluster, record, wanted, agents }: StatusFacts): ClusterStatus['missedQuota'] {
+  const bytes = effectiveQuota(cluster.topology.etcd);
+  const nodes = (agents.olderSpecs ?? [])
+    .filter(
+      ({ etcd, cluster }) => cluster.bootstrapId === record?.bootstrapId && effectiveQuota(etcd) < bytes,
+    )
+    .map(({ node }) => node)
+    .filter((node) => wanted.some(({ name }) => name === node));
+  return nodes.length === 0 || record?.rollout !== undefined ? undefined : { nodes: nodes.sort(), bytes };
 }
 
 /** An agent reports NOSPACE until its next round, and its advice would discard history for no reason. */

@@ -205,6 +205,8 @@ interface AgentsView {
   readonly notes: string[];
   /** The newest member spec reported by the agents. Set only if the state directory has an older configuration. */
   readonly newerSpec: MemberSpec | undefined;
+  /** The specs of the agents that have missed a change. */
+  readonly olderSpecs?: readonly MemberSpec[];
 }
 
 async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): Promise<AgentsView> {
@@ -216,6 +218,7 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
   const healing = new Map<string, HealStatus>();
   const rewritten = new Map<string, readonly RewrittenFile[]>();
   const newerSpecs: MemberSpec[] = [];
+  const olderSpecs: MemberSpec[] = [];
   const uploads: AgentUploads[] = [];
   const webhooks: AgentWebhook[] = [];
   const s3 = topology.snapshots?.s3;
@@ -226,8 +229,8 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
     links.map(async (link) => {
       const { name } = link.nodeAddress;
       try {
-        const spec = link.hello.generation > generation ? (await link.call('spec.get', {})).spec : null;
-        if (spec !== null) newerSpecs.push(spec);
+        const spec = link.hello.generation === generation ? null : (await link.call('spec.get', {})).spec;
+        if (spec !== null) (spec.generation > generation ? newerSpecs : olderSpecs).push(spec);
         const [snapshot, view, status, changed, uploaded, webhook] = await Promise.all([
           // `viewMembers` queries etcd, so the agent need not open a connection to it.
           link.call('node.observe', { etcd: 'leave' }),
@@ -302,6 +305,7 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
       (rewritten.get(name) ?? []).map((file) => ({ node: name, ...file })),
     ),
     notes: [...new Set(notes)],
+    olderSpecs,
     newerSpec: newerSpecs.sort((a, b) => b.generation - a.generation)[0],
   };
 }

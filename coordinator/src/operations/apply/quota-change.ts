@@ -9,7 +9,7 @@ import { quotaBytesMax } from '../../base/sizes.js';
 import { requireBootstrappedRecord } from '../../cluster/core/finished-record.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { healthyMember, openMaintenance } from '../../cluster/core/open-maintenance.js';
-import { memberSizes } from '../../cluster/core/plan/member-states.js';
+import { hasNoSpace, memberSizes } from '../../cluster/core/plan/member-states.js';
 import { tuningOf } from '../../cluster/core/plan/tuning.js';
 import type { Tuning } from '../../store/state/records.js';
 import type { TopologyReading } from '../../store/topology/read.js';
@@ -56,11 +56,17 @@ export function quotaChange(context: CommandContext, bytes: number): ApplyChange
     plan(observed) {
       healthyMember(observed.live!.state);
       refuseSize(bytes);
-      refuseUnfinishedApply(observed);
+      // Writes have already stopped, and finishing the `apply` may be impossible while a host is down.
+      if (revertsApply(observed) && !hasNoSpace(observed.live!.state))
+        throw new Failure({
+          exit: 'refused',
+          what: 'an interrupted apply has changed the settings of some members',
+          ...refusals.clusterUnhealthy(),
+        });
       return { ...change.plan(observed), leaving: observed.record!.leaving ?? [] };
     },
     outline: (plan, observed) => ({
-      ...withBypassWarning(change.outline(plan, observed), plan),
+      ...withWarnings(change.outline(plan, observed), plan, observed),
       before: {
         configuredBytes: observed.cluster.topology.etcd.quotaBackendBytes ?? null,
         members: memberSizes(observed.live!.state.members),
@@ -69,27 +75,27 @@ export function quotaChange(context: CommandContext, bytes: number): ApplyChange
   };
 }
 
-function withBypassWarning(outline: Outline, plan: ApplyPlan): Outline {
+function withWarnings(outline: Outline, plan: ApplyPlan, observed: ApplyObserved): Outline {
   const { confirmation } = outline;
-  if (plan.kind !== 'live' || plan.bypassed === undefined || confirmation === undefined) return outline;
-  const warning = `${plan.bypassed.join(', ')} cannot be restarted now, and each restart may interrupt reads for a few seconds.`;
-  return { ...outline, confirmation: { ...confirmation, question: `${warning} ${confirmation.question}` } };
+  if (plan.kind !== 'live' || confirmation === undefined) return outline;
+  const sentences = [
+    revertsApply(observed) && 'This reverts the settings of an interrupted apply.',
+    plan.bypassed &&
+      `${plan.bypassed.join(', ')} cannot be restarted now, and each restart may interrupt reads for a few seconds.`,
+    confirmation.question,
+  ];
+  return { ...outline, confirmation: { ...confirmation, question: sentences.filter(Boolean).join(' ') } };
 }
 
 /**
- * Throws Failure if an interrupted `apply` has already changed the settings of some members. Setting the quota
- * reapplies the stored topology, which would silently revert those changes.
+ * Whether an interrupted `apply` has already changed the settings of some members. Setting the quota reapplies the
+ * stored topology, which reverts those changes.
  */
-function refuseUnfinishedApply({ record, cluster }: ApplyObserved): void {
+function revertsApply({ record, cluster }: ApplyObserved): boolean {
   const withoutQuota = (settings: Tuning) =>
     JSON.parse(JSON.stringify({ ...settings, quotaBackendBytes: undefined }));
   const stored = withoutQuota(tuningOf(cluster.topology));
-  if (record?.rollout?.some(({ settings }) => !isDeepStrictEqual(withoutQuota(settings), stored)))
-    throw new Failure({
-      exit: 'refused',
-      what: 'an interrupted apply has changed the settings of some members',
-      ...refusals.clusterUnhealthy(),
-    });
+  return record?.rollout?.some(({ settings }) => !isDeepStrictEqual(withoutQuota(settings), stored)) === true;
 }
 
 function refuseSize(bytes: number): void {

@@ -6,7 +6,7 @@ import { reachAgents } from '../../cluster/core/ask-agents.js';
 import { nodeAddressOf } from '../../cluster/core/open-cluster.js';
 import { type Maintenance, openMaintenance } from '../../cluster/core/open-maintenance.js';
 import type { ClusterState } from '../../cluster/core/plan/member-states.js';
-import { memberSizes } from '../../cluster/core/plan/member-states.js';
+import { hasNoSpace, memberSizes } from '../../cluster/core/plan/member-states.js';
 import { refuseOlderState } from '../../cluster/core/publish-specs.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import { oneMemberAtATime } from '../rolling/one-member-at-a-time.js';
@@ -16,7 +16,7 @@ import type { Change, Scope } from '../runner/change.js';
 import { type Defragmented, defragMember, predictMethod } from './defrag-member.js';
 import { type DefragMethod, versionBlockers } from './plan/defrag-rules.js';
 import type { DefragPlan, DefragRequest } from './plan/plan-defrag.js';
-import { hasNoSpace, planDefrag } from './plan/plan-defrag.js';
+import { planDefrag } from './plan/plan-defrag.js';
 
 interface Observed extends Maintenance {
   readonly state: ClusterState;

@@ -20,8 +20,8 @@ export const keyRefusals = {
   keysWrittenMeanwhile: ({ command }: { command: string }) => ({
     next: `stop the clients that write these keys, then: ${command}`,
   }),
-  restoreUsage: () => ({
-    next: `${coordinator()} data restore PREFIX --from FILE\n${coordinator()} data restore PREFIX --revision N`,
+  restoreUsage: ({ keys = 'PREFIX' }: { keys?: string } = {}) => ({
+    next: `${coordinator()} data restore ${keys} --from FILE\n${coordinator()} data restore ${keys} --revision N`,
   }),
   revisionCompacted: ({
     prefix,

@@ -57,3 +57,7 @@ export function alarmLines(alarms: readonly Alarm[], members: readonly MemberSta
     node: members.find((member) => member.memberId === memberId)?.node ?? null,
   }));
 }
+
+export function hasNoSpace({ alarms }: ClusterState): boolean {
+  return alarms.some(({ type }) => type === 'NOSPACE');
+}

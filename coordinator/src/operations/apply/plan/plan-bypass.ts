@@ -1,4 +1,5 @@
 /** Decides which members `quota set` leaves out. */
+import { hasNoSpace } from '../../../cluster/core/plan/member-states.js';
 import type { LiveFacts } from './apply-facts.js';
 
 /**
@@ -6,8 +7,7 @@ import type { LiveFacts } from './apply-facts.js';
  * case during a NOSPACE alarm: a restart may interrupt reads for a few seconds, but refusing would keep writes stopped.
  */
 export function bypassedNodes({ state, agents, levels }: LiveFacts, raisesQuota: boolean): string[] {
-  const isFull = state.alarms.some(({ type }) => type === 'NOSPACE');
   // Older agents refuse such a restart.
-  if (!raisesQuota || !isFull || [...levels.values()].some((level) => level < 8)) return [];
+  if (!raisesQuota || !hasNoSpace(state) || [...levels.values()].some((level) => level < 8)) return [];
   return state.members.filter(({ node, healthy }) => !healthy || !agents.has(node)).map(({ node }) => node);
 }

@@ -1,7 +1,7 @@
 /** Selects the members to defragment. Refuses to proceed if it is unsafe to take a member out of service. */
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
-import type { ClusterState } from '../../../cluster/core/plan/member-states.js';
+import { type ClusterState, hasNoSpace } from '../../../cluster/core/plan/member-states.js';
 import { blockers, withoutNodes } from '../../rolling/plan/next-member.js';
 import { versionBlockers } from './defrag-rules.js';
 
@@ -20,10 +20,6 @@ export interface DefragRequest {
 export interface DefragPlan {
   readonly nodes: readonly string[];
   readonly skipped: readonly string[];
-}
-
-export function hasNoSpace({ alarms }: ClusterState): boolean {
-  return alarms.some(({ type }) => type === 'NOSPACE');
 }
 
 export function planDefrag(state: ClusterState, { nodes: named, force, yes }: DefragRequest): DefragPlan {
