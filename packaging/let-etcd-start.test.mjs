@@ -44,7 +44,7 @@ const isClearanceCondition = (line) => line.includes('clear%%ed');
 test('of a cleared disk the condition goes, and nothing else: an empty directory still stops a start', () => {
   writeFileSync(dropIn, written());
   writeFileSync(clearance, '');
-  expect(settings(written()).filter(isClearanceCondition)).toHaveLength(5);
+  expect(settings(written()).filter(isClearanceCondition)).toHaveLength(6);
   expect(remove(false)).toContain('etcd starts without an agent');
   const after = readFileSync(dropIn, 'utf8');
   expect(settings(after)).toEqual(settings(written()).filter((line) => !isClearanceCondition(line)));

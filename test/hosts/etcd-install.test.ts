@@ -198,7 +198,8 @@ function tell(lab: Lab): void {
         expect(await property(host, 'etcd.service', 'Type')).toBe('notify');
         // The agent's own alone.
         const before = await property(host, 'etcd.service', 'ExecStartPre');
-        expect(before).toMatch(/^\{ path=\/bin\/sh ; [^\n]*started-with[^\n]*$/);
+        for (const hook of before.split('\n'))
+          expect(hook).toMatch(/^\{ path=\/bin\/sh ; .*\/run\/etcd-agent\//);
       },
     );
 

@@ -158,6 +158,18 @@ function tell(lab: Lab): void {
       await sh(etcd1, `mv /root/member ${dataDir}; systemctl start etcd`);
     });
 
+    test('a later drop-in that clears ExecStartPre= does not remove the checks', async () => {
+      const dropIn = '/etc/systemd/system/etcd.service.d/zzz-site.conf';
+      etcd1.write(dropIn, '[Service]\nExecStartPre=\nExecStartPre=/bin/true\n');
+      await sh(etcd1, 'systemctl daemon-reload; systemctl restart etcd; systemctl is-active etcd');
+      await stopAndRollBack(etcd1);
+      await expectStartFails(etcd1, 'has changed since etcd last ran', 'systemctl start etcd-agent');
+      await sh(etcd1, `cp -a /root/newest/. ${dataDir}/member/wal; mv ${dataDir}/member /root/member`);
+      await expectStartFails(etcd1, 'there is no write-ahead log', 'data volume');
+      await sh(etcd1, `mv /root/member ${dataDir}; systemctl start etcd; systemctl is-active etcd`);
+      await sh(etcd1, `rm ${dropIn}; systemctl daemon-reload`);
+    });
+
     test('a stop that the agent ordered allows no start until the agent is back', async () => {
       await callServices(etcd1, 'await services.stop(2_000);');
       await expectStartFails(etcd1, 'has not verified', 'systemctl start etcd-agent');

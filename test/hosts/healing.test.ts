@@ -131,9 +131,14 @@ function tell(lab: Lab): void {
           expect.stringMatching(/^UnsetEnvironment=.*ETCD_CONFIG_FILE/),
           'DynamicUser=no',
           expect.stringMatching(`^ExecStartPre=\\+.*"${dataDir}/member/wal"/.*"${permit}"`),
-          ...['ExecCondition', 'ExecStartPre', 'ExecStartPre', 'ExecStop', 'ExecStopPost'].map((hook) =>
-            expect.stringMatching(`^${hook}=.*"${clearance}"`),
-          ),
+          ...[
+            'ExecCondition',
+            'ExecCondition',
+            'ExecStartPre',
+            'ExecStartPre',
+            'ExecStop',
+            'ExecStopPost',
+          ].map((hook) => expect.stringMatching(`^${hook}=.*"${clearance}"`)),
           expect.stringMatching(/^ExecStartPre=-\+\/bin\/sh -c '.*\/run\/etcd-agent\/started-with"'$/),
           'ExecStart=',
           'ExecStart=/usr/bin/etcd',

@@ -161,6 +161,17 @@ export function requireVerifiedScript(disk: VerifiedDisk): string {
   ].join('; ');
 }
 
+/** Builds an `ExecCondition=` script that runs the start checks if a later drop-in has cleared `ExecStartPre=`. */
+export function fallbackChecksScript(disk: VerifiedDisk, start: RecordedStart | undefined): string {
+  return [
+    `systemctl show -p ExecStartPre etcd.service | grep -qF "${disk.diskVerifiedFile}" && exit 0`,
+    // Unlike other exit codes, 255 fails the start instead of skipping it.
+    `(${walOrPermitScript(disk)}) || exit 255`,
+    `(${obtainVerificationScript(disk, start)})`,
+    `(${requireVerifiedScript(disk)}) || exit 255`,
+  ].join('; ');
+}
+
 /**
  * Builds the script that runs before a requested stop. It ends the verification unless etcd has the newest WAL segment
  * open: a copy that replaced the WAL of a running etcd can be recent enough to contain the WAL mark.

@@ -117,7 +117,9 @@ export function stateFromProperties(
 
 /** Whether the unit is running its pre-start checks, or may have failed in one of them. */
 export function mayBeBlocked(shown: ShownProperties): boolean {
-  return shown.get('SubState') === 'start-pre' || shown.get('ActiveState') === 'failed';
+  return (
+    ['condition', 'start-pre'].includes(shown.get('SubState') ?? '') || shown.get('ActiveState') === 'failed'
+  );
 }
 
 /** Whether the unit starts at boot. Returns `unknown` for inconclusive states such as `static` and `generated`. */

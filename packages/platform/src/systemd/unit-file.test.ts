@@ -36,7 +36,7 @@ test('the drop-in owns how etcd is called, and lets it start only on data or wit
     expect.stringMatching(/^UnsetEnvironment=.*\bETCD_CONFIG_FILE\b.*\bETCD_WAL_DIR\b/),
     'DynamicUser=no',
     'ExecStartPre=+SCRIPT',
-    ...['ExecCondition=+SCRIPT', 'ExecStartPre=-+SCRIPT', 'ExecStartPre=+SCRIPT'],
+    ...['ExecCondition=+SCRIPT', 'ExecCondition=+SCRIPT', 'ExecStartPre=-+SCRIPT', 'ExecStartPre=+SCRIPT'],
     ...['ExecStop=-+SCRIPT', 'ExecStopPost=-+SCRIPT'],
     'ExecStart=',
     'ExecStart=/usr/bin/etcd',

@@ -8,6 +8,7 @@ import { walDirectory } from '../services/wal-directory.js';
 import {
   afterStopScript,
   beforeStopScript,
+  fallbackChecksScript,
   obtainVerificationScript,
   recordStartScript,
   requireVerifiedScript,
@@ -130,6 +131,8 @@ function diskVerification(unit: EtcdUnit): string[] {
     `# BEGIN disk verification: ${disk.diskVerifiedFile}`,
     '# The agent creates this file after verifying that the disk was not rolled back. The file does not survive a reboot.',
     `ExecCondition=+${run(skipAtBootScript(disk))}`,
+    '# Run the checks here if a later drop-in clears ExecStartPre=.',
+    `ExecCondition=+${run(fallbackChecksScript(disk, recordedStart(unit)))}`,
     '# After a requested stop, accept exactly the write-ahead log that etcd left. Otherwise, wait for the agent.',
     `ExecStartPre=-+${run(obtainVerificationScript(disk, recordedStart(unit)))}`,
     `ExecStartPre=+${run(requireVerifiedScript(disk))}`,
