@@ -64,8 +64,9 @@ function keepCode(file, source, script, codeBytesMin) {
   }
 }
 
+/** Node.js releases can share a V8 version tag and still crash on each other's code, so the digest covers the release. */
 function digestOf(source, code) {
-  return createHash('sha256').update(source).update(code).digest();
+  return createHash('sha256').update(process.version).update(source).update(code).digest();
 }
 
 function isWritable(folder) {

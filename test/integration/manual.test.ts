@@ -120,6 +120,7 @@ test('backup.md: snapshots are saved and tested, and the state is exported and i
 test('maintenance.md: space is freed, repairs are paused, and a member is removed and comes back', async () => {
   await type('quota');
   await type('compact', yes);
+  await type('defrag --dry-run');
   await type('defrag', yes);
   await type('alarm list');
   await type('alarm disarm NOSPACE');

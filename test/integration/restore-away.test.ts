@@ -23,7 +23,7 @@ test('without the node that is away: the others are the cluster, and the revisio
   away.pauseAgent();
   const refused = await world.restore();
   expect(refused.code, describeOutcome(refused)).toBe(6);
-  expect(refused.stderr).toMatch(/the agent on etcd2 cannot be reached/);
+  expect(refused.stderr).toMatch(/the agent on etcd2 is slow or hung/);
   const outcome = await world.restore('--without', 'etcd2');
   expect(outcome.code, describeOutcome(outcome)).toBe(3);
   expect(outcome.stderr).toMatch(/raised by 10000000\d\d/);
