@@ -27,7 +27,7 @@ const readAtOf =
     bytes.subarray(offset, offset + length);
 
 describe('a bbolt file', () => {
-  it('is read as it was written, whatever its pages, levels and overflows are', async () => {
+  it('reads back what was written, for any page size, tree depth and overflow pages', async () => {
     await fc.assert(
       fc.asyncProperty(content, options, async (written, how) => {
         const file = await BoltFile.open(readAtOf(boltFile(written, how)));
@@ -47,7 +47,7 @@ describe('a bbolt file', () => {
     );
   });
 
-  it('ends in a BoltError and never in an endless walk, whatever bytes of it are damaged', async () => {
+  it('with corrupt bytes never causes an endless loop or an error other than BoltError', async () => {
     const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 8 });
     await fc.assert(
       fc.asyncProperty(content, options, damage, fc.boolean(), async (written, how, flips, cut) => {
@@ -67,7 +67,7 @@ describe('a bbolt file', () => {
     );
   });
 
-  it('with pages that lead in a circle comes to an end', async () => {
+  it('with a cycle of pages is rejected with a BoltError', async () => {
     const written = new Map([['key', new Map([1, 2, 3, 4].map((at) => [`k${at}`, Buffer.alloc(1)]))]]);
     const bytes = boltFile(written, { pageBytes: 1024, perPage: 1, inlineMax: 0 });
     const branches = [...Array(bytes.length / 1024).keys()].filter(
@@ -81,7 +81,7 @@ describe('a bbolt file', () => {
     }
   });
 
-  it('with a page that is in it twice is damaged', async () => {
+  it('that references a page twice is rejected', async () => {
     const written = new Map([['key', new Map(['a', 'b'].map((name) => [name, Buffer.alloc(1)]))]]);
     const bytes = boltFile(written, { pageBytes: 1024, perPage: 1, inlineMax: 0 });
     const branch = [...Array(bytes.length / 1024).keys()].find(
@@ -92,7 +92,7 @@ describe('a bbolt file', () => {
     await expect(everything(await BoltFile.open(readAtOf(bytes)))).rejects.toThrow('out of order');
   });
 
-  it('is read by its newer head, and by the other one where that is damaged', async () => {
+  it('is read from the newer meta page, or from the older one if the newer is corrupt', async () => {
     const bytes = boltFile(new Map([['key', new Map([['a', Buffer.from('b')]])]]), {
       pageBytes: 4096,
       perPage: 4,

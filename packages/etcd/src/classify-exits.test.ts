@@ -13,59 +13,65 @@ const codesOf = (log: string) =>
  * and long stack traces trimmed.
  */
 const wounds = {
-  'a byte of the WAL flipped': 'walCrc',
-  'a length in the WAL beyond its end': 'walCrc',
+  'a flipped byte in the WAL': 'walCrc',
+  'a WAL record length past the end of the file': 'walCrc',
   'a WAL of zeros': 'walMissing',
   'a WAL that begins after the snapshot': 'walMissing',
   'no backend': 'snap',
   'a backend of 100 bytes': 'bolt',
   'a backend of 4096 bytes': 'bolt',
   'a backend of 8192 bytes': 'boltFault',
-  'both heads of the backend with a flipped byte': 'bolt',
-  'both heads of the backend of another version': 'bolt',
+  'a flipped byte in both meta pages': 'bolt',
+  'a wrong version in both meta pages': 'bolt',
   'zeros from the third page of the backend': 'bolt',
-  'noise from the third page of the backend': 'bolt',
-  'an empty directory under the id of a member': 'tocommit',
-  'a WAL that etcd may not read': 'permission',
-  'a backend that etcd may not read': 'permission',
+  'random bytes from the third page of the backend': 'bolt',
+  'an empty data directory for an existing member ID': 'tocommit',
+  'an unreadable WAL': 'permission',
+  'an unreadable backend': 'permission',
   'a read-only file system': 'readOnly',
   'a full disk': 'noSpace',
-  'a port that is taken': 'portInUse',
+  'a port in use': 'portInUse',
   'an address of another host': 'addressNotHere',
   'no certificate': 'tls',
-  'a useless election timeout, then no such name in the initial cluster': 'flags',
+  'an invalid election timeout, then a name missing from the initial cluster': 'flags',
   'one member too few in the initial cluster': 'joinMismatch',
-  'the state "new" and no data, of a member that there has been': 'alreadyBootstrapped',
-  'no peer that answers': 'peersUnreachable',
+  'cluster state "new" and no data for a bootstrapped member': 'alreadyBootstrapped',
+  'no reachable peer': 'peersUnreachable',
   'removed from the cluster': 'removed',
   SIGTERM: 'stopped',
-  'the second half of the backend cut off': 'boltFault',
-  'a flipped byte in a snapshot, which does not matter': 'running',
+  'a backend truncated to half its size': 'boltFault',
+  'a harmless flipped byte in a snapshot': 'running',
 };
 
-describe('how runs of real etcd ended', () => {
-  it.each(['3.3.25-capnslog', '3.4.23-capnslog', '3.4.23-zap'])('is told apart in the log of %s', (name) => {
-    const codes = codesOf(logOf(name));
-    expect(Object.fromEntries(Object.keys(wounds).map((wound, at) => [wound, codes[at]]))).toEqual(wounds);
-    expect(codes).toHaveLength(Object.keys(wounds).length);
-  });
+describe('exit classification of real etcd logs', () => {
+  it.each(['3.3.25-capnslog', '3.4.23-capnslog', '3.4.23-zap'])(
+    'identifies each injected fault in the log of %s',
+    (name) => {
+      const codes = codesOf(logOf(name));
+      expect(Object.fromEntries(Object.keys(wounds).map((wound, at) => [wound, codes[at]]))).toEqual(wounds);
+      expect(codes).toHaveLength(Object.keys(wounds).length);
+    },
+  );
 
-  it.each(['3.5.16-zap', '3.5.30-zap'])('is told apart in the log of %s, which starts on more', (name) => {
-    const codes = codesOf(logOf(name));
-    // Both runs were killed while serving: 3.5 truncates the WAL at the bad length, and starts with half a database.
-    const served = {
-      'a length in the WAL beyond its end': 'unknown',
-      'the second half of the backend cut off': 'unknown',
-    };
-    // This run was stopped before etcd had installed its signal handlers.
-    const stopped = name === '3.5.30-zap' ? { SIGTERM: 'unknown' } : {};
-    const expected = Object.values({ ...wounds, ...served, ...stopped });
-    // 3.5 logs its command line before validating flags, so the two flag errors count as separate runs.
-    expected.splice(expected.indexOf('flags'), 0, 'flags');
-    expect(codes).toEqual(expected);
-  });
+  it.each(['3.5.16-zap', '3.5.30-zap'])(
+    'identifies each injected fault in the log of %s, which survives two of them',
+    (name) => {
+      const codes = codesOf(logOf(name));
+      // Both runs were killed while serving: 3.5 truncates the WAL at the bad length, and starts with half a database.
+      const served = {
+        'a WAL record length past the end of the file': 'unknown',
+        'a backend truncated to half its size': 'unknown',
+      };
+      // This run was stopped before etcd had installed its signal handlers.
+      const stopped = name === '3.5.30-zap' ? { SIGTERM: 'unknown' } : {};
+      const expected = Object.values({ ...wounds, ...served, ...stopped });
+      // 3.5 logs its command line before validating flags, so the two flag errors count as separate runs.
+      expected.splice(expected.indexOf('flags'), 0, 'flags');
+      expect(codes).toEqual(expected);
+    },
+  );
 
-  it('is in the words of etcd, without time and place', () => {
+  it("quotes etcd's message without the timestamp and source location", () => {
     expect(classifyExits(logOf('3.5.30-zap')).runs[0]).toEqual({
       kind: 'known',
       code: 'walCrc',
@@ -77,13 +83,13 @@ describe('how runs of real etcd ended', () => {
   });
 });
 
-describe('the words on which etcd ends with damaged data', () => {
+describe('fatal etcd messages about corrupt data', () => {
   const rows = readFileSync(new URL('./testdata/last-words.txt', import.meta.url), 'utf8')
     .split('\n')
     .filter((line) => line !== '' && !line.startsWith('#'))
     .map((line) => /^(\w+) \| ([^|]+) \| (.*)$/.exec(line)!.slice(1) as [string, string, string]);
 
-  it.each(rows)('mean %s on %s: %s', (code, _, words) => {
+  it.each(rows)('are classified as %s on %s: %s', (code, _, words) => {
     const line = /^(panic: |unexpected fault)/.test(words)
       ? words
       : JSON.stringify({ level: 'fatal', msg: words });
@@ -91,12 +97,12 @@ describe('the words on which etcd ends with damaged data', () => {
   });
 });
 
-describe('the last words of etcd', () => {
+describe('exit classification', () => {
   const banner = '2026-01-02 03:04:05.678901 I | etcdmain: etcd Version: 3.3.25';
   const critical = (text: string) => `2026-01-02 03:04:05.678901 C | ${text}`;
   const warning = (text: string) => `2026-01-02 03:04:05.678901 W | ${text}`;
 
-  it('are not what a healthy etcd warns of', () => {
+  it('ignores warnings from a running etcd', () => {
     const said = [
       'snap: cannot read the snapshot: snap: crc mismatch',
       'rafthttp: tocommit(9) is out of range',
@@ -106,7 +112,7 @@ describe('the last words of etcd', () => {
     expect(codesOf([banner, ...said.map(warning)].join('\n'))).toEqual(['running']);
   });
 
-  it('do not accuse the data when the disk has reported errors', () => {
+  it('reports an I/O error instead of corruption if the disk has reported errors', () => {
     const log = [
       banner,
       warning('etcdserver: sync duration: read: input/output error'),
@@ -119,14 +125,14 @@ describe('the last words of etcd', () => {
     expect(codesOf([banner, unreadable].join('\n'))).toEqual(['ioError']);
   });
 
-  it('that nobody knows are kept, and are not corruption', () => {
+  it('reports an unrecognized panic as unknown and keeps its text', () => {
     const ends = classifyExits(
       `${banner}\npanic: something new\n\ngoroutine 1 [running]:\nmain.main()\n`,
     ).runs;
     expect(ends).toEqual([{ kind: 'unknown', text: 'panic: something new' }]);
   });
 
-  it('are found in the middle of a log whose beginning and end are cut off', () => {
+  it('finds a panic in a log that is truncated at both ends', () => {
     const log = `c_id":"1"}\npanic: freepages: failed to get all reachable pages (page 0: invalid type: unknown<00>)\n\ngoroutine 7`;
     expect(codesOf(log)).toEqual(['bolt']);
   });
@@ -139,17 +145,17 @@ describe('the last words of etcd', () => {
       'pkg/flags: conflicting environment variable "ETCD_NAME" is shadowed by corresponding command-line flag (either unset environment variable or disable flag)',
     ),
     '{"level":"warn","msg":"failed to verify flags","error":"invalid value \\"abc\\" for ETCD_HEARTBEAT_INTERVAL: parse error"}',
-  ])('before the banner count too: %s', (line) => {
+  ])('recognizes a flag error logged before the version banner: %s', (line) => {
     expect(codesOf(line)).toEqual(['flags']);
   });
 
-  it('of every run count for that run alone', () => {
+  it('classifies each run in a log independently', () => {
     const died = [banner, critical('etcdmain: walpb: crc mismatch')];
     expect(codesOf([...died, ...died, banner].join('\n'))).toEqual(['walCrc', 'walCrc', 'running']);
     expect(codesOf([banner, warning('x'), banner, warning('y')].join('\n'))).toEqual(['unknown', 'running']);
   });
 
-  it('are told to be none when systemd says that it was killed', () => {
+  it('reports an unknown cause if systemd says that etcd was killed', () => {
     const started = ['Starting etcd - highly-available key value store...', banner];
     const killed = ['etcd.service: Main process exited, code=killed, status=9/KILL'];
     expect(codesOf([...started, ...killed].join('\n'))).toEqual(['unknown']);
@@ -160,7 +166,7 @@ describe('the last words of etcd', () => {
     ]);
   });
 
-  it('are looked for in any text without failing', () => {
+  it('does not throw on arbitrary text', () => {
     expect(classifyExits('')).toEqual({ runs: [] });
     const line = fc.oneof(
       fc.string(),
@@ -175,8 +181,8 @@ describe('the last words of etcd', () => {
   });
 });
 
-describe('what an end means', () => {
-  it('is corruption for data that is broken, and for nothing else', () => {
+describe('exit causes', () => {
+  it('count as corruption only if the data is damaged', () => {
     const known = [...new Set(Object.values(wounds))].filter((code) => code !== 'running');
     expect(known.filter((code) => isCorruption(code as never))).toEqual([
       'walCrc',

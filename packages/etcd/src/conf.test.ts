@@ -41,39 +41,34 @@ const etcd0: EtcdConfSettings = {
   },
 };
 
-it('what is said to be in every etcd.conf is in that of every version, and no more', () => {
+it("requiredConfVariables lists exactly the variables that every version's etcd.conf has", () => {
   const names = versions.map((text) => [...parseEnvFile(renderEtcdConf(etcd0, version(text))).values.keys()]);
   expect(names[0]!.filter((name) => names.every((each) => each.includes(name)))).toEqual(
     requiredConfVariables,
   );
 });
 
-describe("our etcd.conf beside the runbook's", () => {
-  it.each(versions)(
-    'differs for etcd %s only where a reason is given, and each reason still holds',
-    (text) => {
-      const theirs = parseEnvFile(runbook).values;
-      const ours = parseEnvFile(renderEtcdConf(etcd0, version(text))).values;
-      const found: Record<string, string> = {};
-      for (const name of new Set([...theirs.keys(), ...ours.keys()])) {
-        if (theirs.get(name) === ours.get(name)) continue;
-        found[name] = !ours.has(name) ? 'onlyRunbook' : !theirs.has(name) ? 'onlyOurs' : 'otherValue';
-      }
-      const reasons = differences(text.slice(0, 3));
-      expect(found).toEqual(
-        Object.fromEntries(Object.entries(reasons).map(([name, { how }]) => [name, how])),
-      );
-      for (const [name, { why }] of Object.entries(reasons)) expect(why.length, name).toBeGreaterThan(20);
-    },
-  );
+describe("the generated etcd.conf compared with the runbook's", () => {
+  it.each(versions)('has exactly the documented differences for etcd %s', (text) => {
+    const theirs = parseEnvFile(runbook).values;
+    const ours = parseEnvFile(renderEtcdConf(etcd0, version(text))).values;
+    const found: Record<string, string> = {};
+    for (const name of new Set([...theirs.keys(), ...ours.keys()])) {
+      if (theirs.get(name) === ours.get(name)) continue;
+      found[name] = !ours.has(name) ? 'onlyRunbook' : !theirs.has(name) ? 'onlyOurs' : 'otherValue';
+    }
+    const reasons = differences(text.slice(0, 3));
+    expect(found).toEqual(Object.fromEntries(Object.entries(reasons).map(([name, { how }]) => [name, how])));
+    for (const [name, { why }] of Object.entries(reasons)) expect(why.length, name).toBeGreaterThan(20);
+  });
 
-  it('keeps its sections and the order of its variables', () => {
+  it('has the same sections and variable order', () => {
     const outline = (text: string) => text.match(/^#\[\w+\]|^ETCD_\w+/gm)!;
     const shared = outline(runbook).filter((each) => !each.endsWith('AUTO_TLS'));
     expect(outline(renderEtcdConf(etcd0, version('3.3.25')))).toEqual(shared);
   });
 
-  it("reads the runbook's own file, and finds what we would not write", () => {
+  it("parses the runbook's file and lists its auto-TLS variables as unmanaged", () => {
     const parsed = parseEtcdConf(runbook);
     if (parsed.kind !== 'ok') throw new Error(parsed.problems.join());
     expect(parsed.settings.heartbeatInterval).toBe(500);
@@ -88,7 +83,7 @@ describe("our etcd.conf beside the runbook's", () => {
 
 describe('etcd.conf', () => {
   it.each(versions)(
-    'for etcd %s has no plaintext port, no v2 API, no auto-TLS, and asks for client certificates',
+    'for etcd %s has no plaintext port, v2 API or auto-TLS, and requires client certificates',
     (text) => {
       const conf = renderEtcdConf(etcd0, version(text));
       expect(conf).not.toMatch(/http:|ENABLE_V2|AUTO_TLS|STRICT_RECONFIG/);
@@ -103,7 +98,7 @@ describe('etcd.conf', () => {
     ['3.5.30', undefined],
     ['3.6.0', 'ETCD_FEATURE_GATES="CompactHashCheck=true"'],
     ['3.7.0', 'ETCD_FEATURE_GATES="CompactHashCheck=true"'],
-  ])('for etcd %s lets every member start, whatever the data of another one is', (text, line) => {
+  ])("for etcd %s does not enable the corruption check that can block a member's startup", (text, line) => {
     const lines = renderEtcdConf(etcd0, version(text)).split('\n');
     expect(lines.filter((each) => /CORRUPT|FEATURE_GATES/.test(each))).toEqual(
       line === undefined ? [] : [line],
@@ -115,12 +110,12 @@ describe('etcd.conf', () => {
     ['3.4.23', ['ETCD_LOGGER="zap"', 'ETCD_LOG_OUTPUTS="stderr"']],
     ['3.5.16', ['ETCD_LOG_OUTPUTS="stderr"']],
     ['3.7.0', ['ETCD_LOG_OUTPUTS="stderr"']],
-  ])('for etcd %s sends structured logs to stderr where it can', (text, expected) => {
+  ])('for etcd %s sends structured logs to stderr if the version supports it', (text, expected) => {
     const lines = renderEtcdConf(etcd0, version(text)).split('\n');
     expect(lines.filter((each) => each.startsWith('ETCD_LOG'))).toEqual(expected);
   });
 
-  it('written from any sound settings reads back as the same settings', () => {
+  it('round-trips any valid settings', () => {
     fc.assert(
       fc.property(anySettings(), fc.constantFrom(...versions), (settings, text) => {
         expect(checkSettings(settings)).toEqual([]);
@@ -131,7 +126,7 @@ describe('etcd.conf', () => {
     );
   });
 
-  it('is flipped from new to existing with nothing else changed', () => {
+  it('can be switched from cluster state new to existing without other changes', () => {
     fc.assert(
       fc.property(anySettings(), (settings) => {
         const conf = renderEtcdConf({ ...settings, initialClusterState: 'new' }, version('3.4.23'));
@@ -150,36 +145,36 @@ describe('etcd.conf', () => {
       /plaintext/,
     ],
     [
-      'a name to listen on',
+      'a host name in a listen URL',
       { listenPeerURLs: ['https://etcd0.example:2380'] },
       /cannot listen on a host name/,
     ],
-    ['an impossible address', { listenPeerURLs: ['https://999.1.1.1:2380'] }, /invalid IP address/],
+    ['an invalid IP address', { listenPeerURLs: ['https://999.1.1.1:2380'] }, /invalid IP address/],
     ['port 0', { listenPeerURLs: ['https://10.0.0.1:0'] }, /invalid port/],
     [
-      'an unspecific address to advertise',
+      'a wildcard address in an advertise URL',
       { advertiseClientURLs: ['https://0.0.0.0:2379'] },
       /wildcard address/,
     ],
     ['a URL with a path', { advertiseClientURLs: ['https://10.0.0.1:2379/'] }, /form https:\/\/host:port/],
-    ['nothing to listen on', { listenClientURLs: [] }, /listenClientURLs is empty/],
+    ['no listen URL', { listenClientURLs: [] }, /listenClientURLs is empty/],
     ['a relative data directory', { dataDir: 'etcd' }, /not an absolute path/],
     ['a name with a separator', { name: 'a,b' }, /name "a,b" is empty or contains/],
     ['an empty token', { initialClusterToken: '' }, /initialClusterToken/],
     [
-      'an election shorter than five heartbeats',
+      'an election timeout below five heartbeats',
       { heartbeatInterval: 501 },
       /less than 5 times the heartbeat/,
     ],
-    ['an election beyond 50 s', { electionTimeout: 50_001 }, /more than 50000 ms/],
-    ['a fraction of a byte', { quotaBackendBytes: 1.5 }, /whole number/],
+    ['an election timeout above 50 s', { electionTimeout: 50_001 }, /more than 50000 ms/],
+    ['a fractional quota', { quotaBackendBytes: 1.5 }, /whole number/],
     [
       'a cluster without this member',
       { initialCluster: etcd0.initialCluster.slice(1) },
       /does not include etcd0/,
     ],
     [
-      'other peer URLs in the cluster',
+      'peer URLs that differ from the initial cluster',
       { initialAdvertisePeerURLs: ['https://10.9.9.9:2380'] },
       /do not match initialAdvertisePeerURLs/,
     ],
@@ -196,11 +191,11 @@ describe('etcd.conf', () => {
     ['a retention without its mode', { autoCompactionRetention: '1h' }, /set together/],
     ['a newline in a path', { dataDir: '/var/lib/\netcd' }, /ETCD_DATA_DIR.*U\+000A/],
     ['a quote in a path', { walDir: '/var/lib/"etcd' }, /ETCD_WAL_DIR.*the character "/],
-  ])('is not written with %s', (_, change, problem) => {
+  ])('is not rendered with %s', (_, change, problem) => {
     expect(() => renderEtcdConf({ ...etcd0, ...change }, version('3.4.23'))).toThrow(problem);
   });
 
-  it('reports everything that is wrong at once', () => {
+  it('validation reports all problems at once', () => {
     const bad = { ...etcd0, name: '', dataDir: 'x', heartbeatInterval: 0, walDir: '/a\\b' };
     try {
       renderEtcdConf(bad, version('3.4.23'));
@@ -211,7 +206,7 @@ describe('etcd.conf', () => {
     }
   });
 
-  it('that is damaged is read as a list of problems, not as other settings', () => {
+  it('with invalid lines and values is parsed into a list of problems', () => {
     const conf = renderEtcdConf(etcd0, version('3.4.23'));
     const damaged = conf
       .replace(/^ETCD_NAME=.*$/m, 'ETCD_NAME')
@@ -300,13 +295,13 @@ function anySettings(): fc.Arbitrary<EtcdConfSettings> {
     );
 }
 
-describe('options of a user', () => {
+describe('user-defined etcd options', () => {
   const withOptions = (options: Record<string, string>) => ({ ...etcd0, options });
 
   it.each([
     ['3.5.30', 'A=true'],
     ['3.6.17', 'CompactHashCheck=true,A=true'],
-  ])('reach the etcd.conf of %s, feature gates beside our own', (text, gates) => {
+  ])('are written to the etcd.conf of %s, with feature gates merged into the defaults', (text, gates) => {
     const options = { ETCD_MAX_TXN_OPS: '256', ETCD_FEATURE_GATES: 'A=true' };
     const { values } = parseEnvFile(renderEtcdConf(withOptions(options), version(text)));
     expect(values.get('ETCD_MAX_TXN_OPS')).toBe('256');
@@ -321,7 +316,7 @@ describe('options of a user', () => {
     ['ETCD_SNAPSHOT_COUNT', '5', /etcd\.snapshotCount/],
     ['ETCD_FEATURE_GATES', 'InitialCorruptCheck=true', /diverged member/],
     ['PATH', '/x', /not an etcd variable/],
-  ])('%s=%s is refused', (name, value, why) => {
+  ])('%s=%s is rejected', (name, value, why) => {
     expect(checkSettings(withOptions({ [name]: value }))).toEqual([expect.stringMatching(why)]);
   });
 });

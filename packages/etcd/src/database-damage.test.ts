@@ -18,13 +18,13 @@ function damaged(): Buffer {
   return bytes;
 }
 
-test('a database whose pages contradict themselves is damaged; one that is sound is not', async () => {
+test('a database with inconsistent or missing pages is reported as damaged, and an intact one is not', async () => {
   expect(await databaseDamage(readAtOf(sound), never)).toBeUndefined();
   expect(await databaseDamage(readAtOf(damaged()), never)).toBe('an entry extends past the end of page 5');
   expect(await databaseDamage(readAtOf(sound.subarray(0, 5 * 4096)), never)).toMatch(/truncated before/);
 });
 
-test('a file that is not understood, that changes while it is read, or that takes too long is not called damaged', async () => {
+test('an unknown format, a concurrent write or a timeout is not reported as damage', async () => {
   expect(await databaseDamage(readAtOf(Buffer.alloc(100_000, 'etcd of the future')), never)).toBeUndefined();
   expect(await databaseDamage(readAtOf(damaged()), () => true)).toBeUndefined();
   const bytes = damaged();

@@ -47,7 +47,7 @@ describe('environment files', () => {
     ['#KEY=1\n;KEY=2\n  # KEY=3\n', {}],
     ['A=1\r\nB=2\r\n', { A: '1', B: '2' }],
     ['A=1\nA=2\n', { A: '2' }],
-  ])('%j is read as systemd reads it', (text, values) => {
+  ])('%j is parsed as systemd parses it', (text, values) => {
     expect(valuesOf(text)).toEqual(values);
   });
 
@@ -59,11 +59,11 @@ describe('environment files', () => {
     ['A=1\nA=2\n', 2, /more than once/],
     ['# see C:\\\nA=1\n', 1, /backslash/],
     ['A=\0\n', 1, /NUL/],
-  ])('%j: line %d is reported', (text, line, message) => {
+  ])('%j has a problem reported on line %d', (text, line, message) => {
     expect(parseEnvFile(text).problems).toEqual([{ line, message: expect.stringMatching(message) }]);
   });
 
-  it('values are written so that they read back the same, or not at all', () => {
+  it('a quoted value either round-trips or is rejected', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'binary' }), (value) => {
         let quoted: string;
@@ -92,24 +92,24 @@ describe('environment files', () => {
     'a\ud800b',
     '$HOME',
     '`id`',
-  ])('%j is never written', (value) => {
+  ])('the value %j is rejected', (value) => {
     expect(() => quoteEnvValue(value)).toThrow(RangeError);
   });
 
-  it('replacing a value leaves every other byte as it was', () => {
+  it('replacing a value leaves all other bytes unchanged', () => {
     const text = '# mine\r\n\tODD =  1 \\\n  2\nSTATE = "new"  \n;note\nUNKNOWN=\'x\'\nlast';
     expect(replaceValues(text, { STATE: 'existing' })).toBe(text.replace('"new"', '"existing"'));
   });
 
   it.each(['STATE=new   \n', 'STATE= new\t\nB=1', 'STATE=new', "STATE='n'ew # x  \r\n", 'STATE=new\\\n  \n'])(
-    'replacing the value in %j keeps the blanks around it',
+    'replacing the value in %j keeps the surrounding whitespace',
     (text) => {
       const edited = replaceValues(text, { STATE: 'existing' });
       expect(edited).toBe(text.replace(/(?<==\s*)[^\s=].*?(?=\s*$)/ms, '"existing"'));
     },
   );
 
-  it('replacing a value in any text changes that variable, no other, and nothing around it', () => {
+  it('replacing a value in arbitrary text changes only that variable', () => {
     fc.assert(
       fc.property(nasty, nasty, (before, after) => {
         const text = `${before}\nSTATE="new"\n${after}`;
@@ -127,7 +127,7 @@ describe('environment files', () => {
     );
   });
 
-  it('replacing a variable that is not assigned is refused, also when a comment mentions it', () => {
+  it('replacing an unassigned variable fails, even if a comment mentions it', () => {
     expect(() => replaceValues('#STATE=new\nA=1\n', { STATE: 'existing' })).toThrow(/missing.*STATE/);
   });
 });

@@ -5,7 +5,7 @@ import { toEtcdError } from './etcd3-errors.js';
 const endpoint = 'https://10.0.0.1:2379';
 
 // Messages captured from real servers and the gRPC channel, with made-up IDs and addresses.
-describe('why a call to etcd failed', () => {
+describe('etcd error classification', () => {
   it.each([
     [
       '14 UNAVAILABLE: No connection established. Last error: Error: connect ECONNREFUSED 10.0.0.1:2379',
@@ -52,7 +52,7 @@ describe('why a call to etcd failed', () => {
     ['8 RESOURCE_EXHAUSTED: etcdserver: mvcc: database space exceeded', 'alarmed', false],
     ['8 RESOURCE_EXHAUSTED: etcdserver: request is too large', 'tooLarge', false],
     ['something nobody has seen', 'other', false],
-  ] as const)('%j is %s', (text, kind, retryable) => {
+  ] as const)('classifies %j as %s', (text, kind, retryable) => {
     const cause = new Error(text);
     const error = toEtcdError(endpoint, cause);
     expect(error).toMatchObject({ kind, retryable, endpoint, cause });
@@ -80,11 +80,11 @@ describe('why a call to etcd failed', () => {
       'sslv3 alert certificate expired',
     ],
     ['14 UNAVAILABLE: etcdserver: no leader'],
-  ])('is told without what gRPC measured on the way: %s', (text, reason = text) => {
+  ])('gives a reason without gRPC diagnostics: %s', (text, reason = text) => {
     expect(toEtcdError(endpoint, new Error(text)).reason).toBe(reason);
   });
 
-  it('is decided once: an EtcdError passes as it is', () => {
+  it('returns an EtcdError unchanged', () => {
     const error = new EtcdError('noLeader', endpoint, 'x');
     expect(toEtcdError('https://elsewhere:1', error)).toBe(error);
   });

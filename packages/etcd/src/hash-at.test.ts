@@ -14,15 +14,15 @@ function resting(atCompacted: () => KeyHash) {
   };
 }
 
-describe('the hash at the newest revision, which was compacted', () => {
-  it('is told by an etcd that refuses it by name', async () => {
+describe('the hash at a latest revision that was compacted', () => {
+  it('is returned even if etcd rejects an explicit request for that revision', async () => {
     const admin = resting(() => {
       throw new EtcdError('compacted', 'https://a:2379', 'mvcc: required revision has been compacted');
     });
     expect(await hashAt(admin, '90')).toEqual(live);
   });
 
-  it('is the one of today, and not what the member took during the compaction', async () => {
+  it('is the current hash, not the one that the member cached during compaction', async () => {
     expect(
       await hashAt(
         resting(() => ({ ...live, hash: 8, compactRevision: '40' })),
@@ -32,7 +32,7 @@ describe('the hash at the newest revision, which was compacted', () => {
   });
 });
 
-it('a write while it is asked for changes nothing: the hash is of the revision that was wanted', async () => {
+it('the hash is for the requested revision despite a concurrent write', async () => {
   const admin = {
     status: async () => ({ revision: '90' }) as never,
     preload: async () => {},

@@ -19,17 +19,21 @@ const startsWith = (text: Uint8Array, prefix: Uint8Array) =>
   compareKeys(text.subarray(0, prefix.length), prefix) === 0;
 
 it.each<[string, Uint8Array, KeyRange]>([
-  ['a word', Buffer.from('/a'), { from: Buffer.from('/a'), end: Buffer.from('/b') }],
-  ['a tail of ff', bytes(0x61, 0xff, 0xff), { from: bytes(0x61, 0xff, 0xff), end: bytes(0x62) }],
-  ['nothing but ff', bytes(0xff, 0xff), { from: bytes(0xff, 0xff), end: 'toLast' }],
-  ['nothing at all', bytes(), { from: bytes(0), end: 'toLast' }],
-])('the range of a prefix of %s', (_name, prefix, { from, end }) => {
+  ['a text prefix', Buffer.from('/a'), { from: Buffer.from('/a'), end: Buffer.from('/b') }],
+  [
+    'a prefix that ends in 0xff',
+    bytes(0x61, 0xff, 0xff),
+    { from: bytes(0x61, 0xff, 0xff), end: bytes(0x62) },
+  ],
+  ['a prefix of only 0xff bytes', bytes(0xff, 0xff), { from: bytes(0xff, 0xff), end: 'toLast' }],
+  ['an empty prefix', bytes(), { from: bytes(0), end: 'toLast' }],
+])('computes the key range for %s', (_name, prefix, { from, end }) => {
   const range = prefixRange(prefix);
   expect([...range.from]).toEqual([...from]);
   expect(range.end === 'toLast' ? range.end : [...range.end]).toEqual(end === 'toLast' ? end : [...end]);
 });
 
-it('a key is in the range of a prefix exactly where it begins with it', () => {
+it('a key is in a prefix range if and only if it starts with the prefix', () => {
   fc.assert(
     fc.property(oddKey, key, oddKey, (prefix, any, tail) => {
       const below = Buffer.concat([prefix, tail]);
@@ -39,7 +43,7 @@ it('a key is in the range of a prefix exactly where it begins with it', () => {
   );
 });
 
-it('no key lies between a key and the one after it', () => {
+it('no key sorts between a key and its successor', () => {
   fc.assert(
     fc.property(key, key, (one, other) => {
       expect(compareKeys(other, one) > 0).toBe(compareKeys(other, keyAfter(one)) >= 0);
@@ -47,7 +51,7 @@ it('no key lies between a key and the one after it', () => {
   );
 });
 
-it('foreign ranges hold every key of theirs once, and none of this product', () => {
+it('application key ranges cover each requested key once and exclude /etcd-agent/', () => {
   const own = prefixRange(Buffer.from('/etcd-agent/'));
   const near = fc.constantFrom(
     '',

@@ -12,11 +12,11 @@ describe('quorum', () => {
     [4, 3, 1],
     [5, 3, 2],
     [7, 4, 3],
-  ])('of %d voters %d must agree and %d may be lost', (n, needed, spare) => {
+  ])('%d voters have a quorum of %d and tolerate %d failures', (n, needed, spare) => {
     expect([quorum(n), tolerates(n)]).toEqual([needed, spare]);
   });
 
-  it('any two quorums share a voter, and one voter less is no longer a quorum', () => {
+  it('a quorum is the smallest majority, so any two quorums overlap', () => {
     fc.assert(
       fc.property(voters, (n) => {
         expect(2 * quorum(n)).toBeGreaterThan(n);
@@ -25,7 +25,7 @@ describe('quorum', () => {
     );
   });
 
-  it('losing what is tolerated keeps the quorum, losing one more does not', () => {
+  it('quorum survives the tolerated number of failures, but not one more', () => {
     fc.assert(
       fc.property(voters, (n) => {
         expect(hasQuorum(n, n - tolerates(n))).toBe(true);
@@ -34,15 +34,15 @@ describe('quorum', () => {
     );
   });
 
-  it('an even number of voters tolerates no more than one voter fewer', () => {
+  it('2n voters tolerate no more failures than 2n - 1', () => {
     fc.assert(fc.property(voters, (half) => tolerates(2 * half) === tolerates(2 * half - 1)));
   });
 
-  it.each([0, -1, 1.5, Number.NaN, Number.POSITIVE_INFINITY])('%d voters are refused', (n) => {
+  it.each([0, -1, 1.5, Number.NaN, Number.POSITIVE_INFINITY])('a voter count of %d is rejected', (n) => {
     expect(() => quorum(n)).toThrow(RangeError);
   });
 
-  it('more healthy voters than voters are refused', () => {
+  it('a healthy count that is negative or exceeds the voter count is rejected', () => {
     expect(() => hasQuorum(3, 4)).toThrow(RangeError);
     expect(() => hasQuorum(3, -1)).toThrow(RangeError);
   });

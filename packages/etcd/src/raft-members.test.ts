@@ -30,7 +30,7 @@ function unpacked(text: string): Uint8Array {
   return gunzipSync(Buffer.from(text, 'base64'));
 }
 
-it.each(disks)('etcd $name: its disk tells its members', (disk) => {
+it.each(disks)('etcd $name: the member list is reconstructed from the data directory', (disk) => {
   const reader = new WalTailReader();
   reader.feed(unpacked(disk.wal));
   const before = disk.snap === null ? noMembers : readSnapMembers(unpacked(disk.snap));
@@ -42,7 +42,7 @@ it.each(disks)('etcd $name: its disk tells its members', (disk) => {
   expect(Object.fromEntries(roles)).toEqual(disk.members);
 });
 
-it('the rows of a database alone do not: voters are learners there, and members of before a restore stay', () => {
+it('the database alone gives wrong roles and stale members after a repair or restore', () => {
   const wrong = disks.filter(({ rows, members }) => rows.some(({ id, role }) => members[id] !== role));
   expect(wrong.map(({ name }) => name)).toEqual([
     '3.3.25, restored from a snapshot',
@@ -51,13 +51,13 @@ it('the rows of a database alone do not: voters are learners there, and members 
   ]);
 });
 
-it('a damaged .snap is refused', () => {
+it('a corrupt .snap file is rejected', () => {
   const bytes = new Uint8Array(unpacked(disks.find(({ snap }) => snap !== null)!.snap!));
   bytes[100]! ^= 1;
   expect(() => readSnapMembers(bytes)).toThrow(Malformed);
 });
 
-it('the segments after an entry are those from the one that has it on', () => {
+it('selects the WAL segments that contain the entries after an index', () => {
   const names = [0, 100, 200].map(
     (first, at) => `${String(at).padStart(16, '0')}-${first.toString(16).padStart(16, '0')}.wal`,
   );

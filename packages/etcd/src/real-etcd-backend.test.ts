@@ -41,7 +41,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
     });
     afterAll(() => member.end());
 
-    it('tells revision, raft index, members and cluster version as the running member did', async () => {
+    it('has the revision, raft index, members and cluster version that the member reported', async () => {
       const backend = await readBackend(readAtOf(bytes));
       expect(backend).toMatchObject({
         revision: told.revision,
@@ -61,7 +61,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       if (version.startsWith('3.5')) expect(backend.term).toBe(told.raftTerm);
     });
 
-    it('sums up to what its own etcdutl or etcdctl says', async () => {
+    it('has the checksum that etcdutl or etcdctl reports', async () => {
       const copy = join(root, `${version}.db`);
       copyFileSync(path, copy);
       const { etcdctl, etcdutl } = etcdBinary(version);
@@ -76,7 +76,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       expect(totalKey).toBe(version < '3.6' ? sum.totalKeys : 100);
     });
 
-    it('damaged anywhere, is read as another or refused, and never for ever', async () => {
+    it('with corrupt bytes never causes an endless loop or an error other than BoltError', async () => {
       for (let round = 0; round < 8; round++) {
         const damaged = Buffer.from(bytes);
         for (let at = 0; at < 200; at++)
@@ -104,7 +104,9 @@ async function untilWritten(path: string, revision: string): Promise<void> {
     if (typeof found === 'object' && found.revision === revision && found.clusterVersion !== undefined)
       return;
     if (performance.now() > end) {
-      throw new Error(`the database lacks something up to revision ${revision}: ${JSON.stringify(found)}`);
+      throw new Error(
+        `timed out waiting for the database to reach revision ${revision}: ${JSON.stringify(found)}`,
+      );
     }
     await new Promise((resolve) => setTimeout(resolve, 100));
   }

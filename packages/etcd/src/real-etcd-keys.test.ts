@@ -57,7 +57,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       return page.keys.map(({ key }) => Buffer.from(key).toString('hex'));
     };
 
-    it('are counted, paged in order, read and deleted by bytes, empty values too', async () => {
+    it('can be counted, paged in order, read and deleted with binary keys and empty values', async () => {
       for (const key of odd)
         await put(members[0]!, key, key.length === 1 ? Buffer.alloc(0) : Buffer.of(0, 0xff));
       expect(await pageOf('')).toEqual([...odd].sort(compareKeys).map((key) => key.toString('hex')));
@@ -80,7 +80,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       expect((await keys.count(everything, revision)).count).toBe(odd.length);
     });
 
-    it('tell their lease, in a page or beside it', async () => {
+    it('have their lease reported, either in the page or by the lease listing', async () => {
       const raw = await openEtcd3({ endpoint: keys.endpoint, ...certificates.client, deadlineMs });
       const { ID } = await raw.leaseClient.leaseGrant({ TTL: 600 });
       await raw.kv.put({ key: Buffer.from('leased'), value: Buffer.alloc(0), lease: ID });
@@ -99,7 +99,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       await keys.deleteRange(prefixRange(Buffer.from('lease')));
     });
 
-    it('are refused in one piece where they are longer than an answer may be', async () => {
+    it('fail with tooLarge if a page exceeds the response size limit', async () => {
       const long = Buffer.alloc(40 * 1024, 'k');
       for (const tail of ['1', '2'])
         await put(members[0]!, Buffer.concat([long, Buffer.from(tail)]), Buffer.alloc(0));
@@ -109,7 +109,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       await keys.deleteRange(range);
     });
 
-    it('leave gaps that compaction and defragmentation give back', async () => {
+    it('have their old revisions reclaimed by compaction and defragmentation', async () => {
       for (let at = 0; at < 40; at += 1)
         await put(members[0]!, Buffer.from('big'), Buffer.alloc(256 * 1024, at));
       const before = await room.sizes();

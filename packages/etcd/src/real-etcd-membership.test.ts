@@ -26,7 +26,7 @@ afterAll(() => rmSync(root, { recursive: true, force: true }));
 // The tests for each version run in sequence on one cluster, in the order of a repair. Tests that need etcd's
 // five-second health interval to pass come late, so the others use the waiting time.
 describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', '3.7.5'))(
-  'the membership of real etcd %s',
+  'a cluster of real etcd %s',
   (text) => {
     const { learners } = featuresOf(parseEtcdVersion(text)!);
     const role: Member['role'] = learners ? 'learner' : 'voter';
@@ -52,7 +52,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       );
     });
 
-    it('takes no change while a member is down, and every call of ours is asked only once', async () => {
+    it('rejects member add while a member is down, and the client does not retry', async () => {
       const { leader } = await leaderOf(members);
       const follower = members.find((each) => each !== leader)!;
       const { memberId: followerId } = await follower.admin.status();
@@ -73,10 +73,13 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       // The member has been back for less than five seconds, unless its restart was slow.
       if (performance.now() - startedMs < 3_000)
         await expectKind(leader.admin.memberAdd([nobody], role), 'unhealthyCluster');
-      else process.stderr.write(`etcd ${text}: too slow to see that five seconds are waited for\n`);
+      else
+        process.stderr.write(
+          `etcd ${text}: the restart was too slow to check the five-second health interval\n`,
+        );
     });
 
-    it('is of members whose keys hash alike at one revision, whatever each has written since', async () => {
+    it('has the same key hash on all members at a given revision, despite later writes', async () => {
       for (let at = 0; at < 5; at++) await admin(0).put(`key${at}`, 'value');
       const { revision } = await admin(0).hashKV('0');
       expect(revision).toBe((await admin(0).status()).revision);
@@ -93,16 +96,20 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       await expectKind(admin(0).hashKV('1000000'), 'futureRevision');
     });
 
-    it('is guarded by a lock that one holds, and that ends by itself', async () => {
+    it('grants a lock to one owner at a time and expires it with its lease', async () => {
       const key = '/guard/lock';
       const first = await admin(0).lock(key, 'a', 60);
       expect(first.kind).toBe('held');
       expect(await admin(1).lock(key, 'b', 60)).toEqual({ kind: 'busy', owner: 'a' });
       expect(await admin(1).get(key)).toEqual({ kind: 'found', value: 'a' });
       const renewed = await admin(2).lock(key, 'a', 60);
-      if (first.kind !== 'held' || renewed.kind !== 'held') throw new Error('its owner must have it twice');
+      if (first.kind !== 'held' || renewed.kind !== 'held')
+        throw new Error('the owner must be able to acquire the lock again');
       await first.release();
-      expect(await admin(1).lock(key, 'b', 60), 'the older one took it along').toMatchObject({ owner: 'a' });
+      expect(
+        await admin(1).lock(key, 'b', 60),
+        'releasing the old handle must keep the renewed lock',
+      ).toMatchObject({ owner: 'a' });
       await renewed.release();
       await renewed.release();
       expect(await admin(1).get(key)).toEqual({ kind: 'absent' });
@@ -117,7 +124,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       expect(await admin(1).lock(key, 'b', 1)).toEqual({ kind: 'busy', owner: 'a' });
     });
 
-    it('changes its leader when the leader is asked, and by nobody else', async () => {
+    it('transfers leadership only if the request is sent to the leader', async () => {
       await underOneLeader(members, async (leader) => {
         const [next, other] = members.filter((each) => each !== leader) as [RealMember, RealMember];
         const { memberId: otherId } = await other.admin.status();
@@ -135,12 +142,12 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       await expect.poll(move, { timeout: 60_000 }).toBe(true);
     });
 
-    it.runIf(!learners)('is not given a voter by a server that was asked for a learner', async () => {
+    it.runIf(!learners)('without learner support gets no voter when a learner is requested', async () => {
       await expectKind(admin(0).memberAdd([nobody], 'learner'), 'other', /does not support learners/);
       expect(await admin(0).memberList({ linearizable: true })).toHaveLength(3);
     });
 
-    it('takes a new member, which starts and becomes a voter, and lets it go again', async () => {
+    it('adds a member, which starts and becomes a voter, and then removes it', async () => {
       const [peer, client] = await freePorts(2);
       const url = `https://127.0.0.1:${peer}`;
       const added = await untilAdded(admin(0), url, role);
@@ -179,7 +186,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       expect(newcomer.process.log).toMatch(/the member has been permanently removed from the cluster/);
     });
 
-    it('takes no peer URL twice, and one learner at a time', async () => {
+    it('rejects a duplicate peer URL and a second learner', async () => {
       const [taken] = members[1]!.settings.initialAdvertisePeerURLs;
       await expectKind((await changing(0)).memberAdd([taken!], 'voter'), 'conflict');
       if (!learners) return;
@@ -190,24 +197,21 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       await (await changing(0)).memberRemove(id);
     });
 
-    it.each(['NOSPACE', 'CORRUPT'] as const)(
-      'writes nothing under an alarm of %s until it is disarmed',
-      async (type) => {
-        const { memberId } = await admin(1).status();
-        await raise(members[0]!, type === 'CORRUPT' ? '0' : BigInt(`0x${memberId}`).toString(), type);
-        const alarm = { memberId: type === 'CORRUPT' ? unowned : memberId, type };
-        expect(await admin(1).alarms()).toEqual([alarm]);
-        await expectKind(admin(0).put('a', 'b'), 'alarmed');
-        await expectKind(admin(0).lock('/guard/alarm', 'a', 5), 'alarmed');
-        await admin(0).linearizableRead();
-        await admin(0).disarm({ memberId: type === 'NOSPACE' ? unknownId : memberId, type });
-        // Only the specified alarm is cleared.
-        expect(await admin(1).alarms()).toEqual([alarm]);
-        await admin(0).disarm(alarm);
-        expect(await admin(1).alarms()).toEqual([]);
-        await admin(0).put('a', 'b');
-      },
-    );
+    it.each(['NOSPACE', 'CORRUPT'] as const)('rejects writes until a %s alarm is disarmed', async (type) => {
+      const { memberId } = await admin(1).status();
+      await raise(members[0]!, type === 'CORRUPT' ? '0' : BigInt(`0x${memberId}`).toString(), type);
+      const alarm = { memberId: type === 'CORRUPT' ? unowned : memberId, type };
+      expect(await admin(1).alarms()).toEqual([alarm]);
+      await expectKind(admin(0).put('a', 'b'), 'alarmed');
+      await expectKind(admin(0).lock('/guard/alarm', 'a', 5), 'alarmed');
+      await admin(0).linearizableRead();
+      await admin(0).disarm({ memberId: type === 'NOSPACE' ? unknownId : memberId, type });
+      // Only the specified alarm is cleared.
+      expect(await admin(1).alarms()).toEqual([alarm]);
+      await admin(0).disarm(alarm);
+      expect(await admin(1).alarms()).toEqual([]);
+      await admin(0).put('a', 'b');
+    });
 
     /** Raises an alarm directly, since EtcdAdmin has no method for that. */
     async function raise(member: RealMember, memberID: string, type: 'NOSPACE' | 'CORRUPT'): Promise<void> {
@@ -247,7 +251,8 @@ async function leaderOf(members: readonly RealMember[]): Promise<{ leader: RealM
     const views = new Set(told.map((each) => `${each?.leader} ${each?.raftTerm}`));
     const at = told.findIndex((each) => each !== undefined && each.leader === each.memberId);
     if (at !== -1 && views.size === 1) return { leader: members[at]!, term: told[at]!.raftTerm };
-    if (performance.now() > end) throw new Error(`no agreement on who leads: ${[...views].join(', ')}`);
+    if (performance.now() > end)
+      throw new Error(`the members do not agree on a leader: ${[...views].join(', ')}`);
   }
 }
 

@@ -27,7 +27,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
     });
     afterAll(() => member.end());
 
-    it('ends where the member said it was when it was killed, again and again', async () => {
+    it('reaches the raft position that the member reported before each kill', async () => {
       for (let round = 0; round < 2; round++) {
         const status = await write(member, 30);
         await member.kill();
@@ -39,7 +39,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       }
     });
 
-    it('is corrupt to us when etcd refuses it, and torn when etcd cuts off its end', async () => {
+    it('is reported as corrupt if etcd rejects it, and as torn if etcd truncates it', async () => {
       const status = await write(member, 20);
       await member.kill();
       const [segment] = segmentsOf(path) as [string];
@@ -73,14 +73,14 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
   },
 );
 
-describe('a WAL of several segments of real etcd 3.5.30', () => {
-  it('is read from its last two, right after the newest was cut too', async () => {
+describe('a multi-segment WAL of real etcd 3.5.30', () => {
+  it('is read from the last two segments, even right after a segment rollover', async () => {
     const member = await startAlone('3.5.30');
     try {
       const path = join(member.settings.dataDir, 'member', 'wal');
       const value = 'v'.repeat(900 * 1024);
       for (let writes = 0; segmentsOf(path).length < 2; writes++) {
-        expect(writes, 'writes until etcd begins a new segment').toBeLessThan(90);
+        expect(writes, 'writes until etcd starts a new segment').toBeLessThan(90);
         await member.admin.put('large', value);
       }
       const status = await member.admin.status();

@@ -60,7 +60,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       await Promise.all(processes.map((process) => process.stop()));
     });
 
-    it('take every variable of our etcd.conf, and complain of none', () => {
+    it('use every variable in the generated etcd.conf without a warning', () => {
       members.forEach((member, at) => {
         const { log } = processes[at]!;
         expect(log).not.toMatch(complaint);
@@ -76,21 +76,21 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       });
     });
 
-    it('have the member and cluster ids that their peer URLs and token foretell', async () => {
+    it('have the member and cluster IDs computed from their peer URLs and token', async () => {
       const expected = members.map((member) => bootstrapMemberId(member.initialAdvertisePeerURLs, token));
       const statuses = await Promise.all(admins.map((admin) => admin.status()));
       expect(statuses.map(({ memberId }) => memberId)).toEqual(expected);
       for (const status of statuses) expect(status.clusterId).toBe(clusterIdOf(expected));
     });
 
-    it('write those ids to the head of their WAL', async () => {
+    it('write their member and cluster IDs to the WAL metadata', async () => {
       for (const [at, { dataDir }] of members.entries()) {
         const { memberId, clusterId } = await admins[at]!.status();
         expect(readWalMetadata(walHead(dataDir))).toEqual({ kind: 'ok', nodeId: memberId, clusterId });
       }
     });
 
-    it('report one leader, their version and their size', async () => {
+    it('report the same leader, their version and their database size', async () => {
       let statuses: MemberStatus[] = [];
       // A busy machine can trigger elections, during which the members may disagree.
       const agreedOn = async () => {
@@ -125,7 +125,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       }
     });
 
-    it('give back through one member what was written through another', async () => {
+    it('return a value through one member that was written through another', async () => {
       const [first, second] = admins as [EtcdAdmin, EtcdAdmin];
       expect(await second.get('greeting')).toEqual({ kind: 'absent' });
       await first.put('greeting', 'grüß dich');
@@ -136,7 +136,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       expect(await first.delete('greeting')).toEqual({ deleted: 0 });
     });
 
-    it('show an alarm with the member it is about', async () => {
+    it('list an alarm with the ID of the affected member', async () => {
       expect(await admins[0]!.alarms()).toEqual([]);
       const { memberId } = await admins[0]!.status();
       const memberID = BigInt(`0x${memberId}`).toString();
@@ -152,7 +152,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       expect(await admins[0]!.alarms()).toEqual([]);
     });
 
-    it('are told apart from a stranger by both sides, as trouble with TLS', async () => {
+    it('give a TLS error for an untrusted server, an untrusted client or a host name mismatch', async () => {
       const { ca } = certificates.client;
       const endpoint = members[0]!.advertiseClientURLs[0]!;
       await expectFailure({ ...asClient(endpoint), ca: strangers.client.ca }, 'tls');
@@ -161,27 +161,24 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
     });
 
     // Runs on only two versions because it has to wait five seconds.
-    it.runIf(text === '3.4.23' || text === '3.5.30')(
-      'show an added learner as one that has not started',
-      async () => {
-        const raw = await rawClient(members[0]!);
-        const url = 'https://127.0.0.1:1';
-        try {
-          // etcd rejects membership changes for the first five seconds after startup.
-          await expect.poll(() => addLearner(raw, url), { timeout: 20_000, interval: 500 }).toBe('added');
-          const learner = (await admins[1]!.memberList({ linearizable: true })).find(
-            ({ role }) => role === 'learner',
-          );
-          expect(learner).toMatchObject({ name: '', peerURLs: [url], clientURLs: [], started: false });
-          await raw.cluster.memberRemove({ ID: BigInt(`0x${learner!.id}`).toString() });
-        } finally {
-          raw.close();
-        }
-        expect(await admins[2]!.memberList({ linearizable: true })).toHaveLength(3);
-      },
-    );
+    it.runIf(text === '3.4.23' || text === '3.5.30')('list a newly added learner as unstarted', async () => {
+      const raw = await rawClient(members[0]!);
+      const url = 'https://127.0.0.1:1';
+      try {
+        // etcd rejects membership changes for the first five seconds after startup.
+        await expect.poll(() => addLearner(raw, url), { timeout: 20_000, interval: 500 }).toBe('added');
+        const learner = (await admins[1]!.memberList({ linearizable: true })).find(
+          ({ role }) => role === 'learner',
+        );
+        expect(learner).toMatchObject({ name: '', peerURLs: [url], clientURLs: [], started: false });
+        await raw.cluster.memberRemove({ ID: BigInt(`0x${learner!.id}`).toString() });
+      } finally {
+        raw.close();
+      }
+      expect(await admins[2]!.memberList({ linearizable: true })).toHaveLength(3);
+    });
 
-    it('count as healthy for a client whom their access control refuses', async () => {
+    it('count as healthy even if etcd authentication denies the client access', async () => {
       const raw = await rawClient(members[0]!);
       try {
         await raw.auth.userAdd({ name: 'root', password: 'secret' });
@@ -222,7 +219,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       }
     });
 
-    it('of whom one is left answer locally, and say in time that there is no quorum', async () => {
+    it('after losing two, serve local requests and fail linearizable ones within the deadline', async () => {
       await Promise.all([processes[1]!.stop(), processes[2]!.stop()]);
       await expectKind(admins[1]!.status(), 'unreachable');
       await expect.poll(async () => (await admins[0]!.status()).leader, { timeout: 30_000 }).toBe('none');
@@ -239,8 +236,8 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
   },
 );
 
-describe('what a real etcd makes of a wrong environment', () => {
-  it('an unknown variable is complained of in words that the tests above look for', async () => {
+describe('real etcd with an invalid environment', () => {
+  it('logs the warning that these tests check for if a variable is unknown', async () => {
     for (const text of presentVersions('3.3.25', '3.4.23', '3.5.30', '3.7.5')) {
       const process = new EtcdProcess(etcdBinary(text), { ETCD_NONSENSE: 'x', ETCD_DATA_DIR: '/dev/null/x' });
       try {
@@ -251,7 +248,7 @@ describe('what a real etcd makes of a wrong environment', () => {
     }
   });
 
-  it('an option given as flag and variable ends etcd from 3.4 on, as the version table has it', async () => {
+  it('exits from 3.4 on if an option is both a flag and a variable, as the version table says', async () => {
     for (const text of presentVersions('3.4.23', '3.5.30', '3.6.18', '3.7.5')) {
       expect(featuresOf(parseEtcdVersion(text)!).flagAndVariable).toBe('exits');
       const process = new EtcdProcess(etcdBinary(text), { ETCD_NAME: 'a' }, ['--name', 'b']);
@@ -264,7 +261,7 @@ describe('what a real etcd makes of a wrong environment', () => {
     }
   });
 
-  it('variables of experiments, and flags of the v2 API, are known or not as the version table has it', async () => {
+  it('accepts experimental variables and v2 API flags as the version table says', async () => {
     for (const text of presentVersions('3.4.23', '3.5.30', '3.6.18', '3.7.5')) {
       const { experimentalPrefix, v2Api } = featuresOf(parseEtcdVersion(text)!);
       const variable = { ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK: 'true', ETCD_DATA_DIR: '/dev/null/x' };
@@ -281,13 +278,13 @@ describe('what a real etcd makes of a wrong environment', () => {
     }
   });
 
-  it('a version that was not fetched is an error that says how to fetch it', () => {
+  it('a missing etcd binary causes an error that says how to fetch it', () => {
     expect(() => etcdBinary('9.9.9')).toThrow(/node scripts\/setup\.mjs --test/);
   });
 });
 
 describe('a client of an endpoint without etcd', () => {
-  it('says unreachable at once where nothing listens', async () => {
+  it('reports unreachable immediately if nothing is listening', async () => {
     const [port] = await freePorts(1);
     const error = await expectFailure(
       { ...asClient(`https://127.0.0.1:${port}`), deadlineMs: 60_000 },
@@ -297,7 +294,7 @@ describe('a client of an endpoint without etcd', () => {
     expect(String(error.cause)).not.toContain('DEADLINE_EXCEEDED');
   });
 
-  it('gives up at its deadline where connections are taken and never answered', async () => {
+  it('times out at its deadline if the server accepts connections but never responds', async () => {
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     const { port } = server.address() as { port: number };
@@ -308,14 +305,14 @@ describe('a client of an endpoint without etcd', () => {
     server.close();
   });
 
-  it('may be closed twice, and fails calls after that with the one kind of error', async () => {
+  it('can be closed twice, and later calls fail with an EtcdError', async () => {
     const admin = await connectEtcd(asClient('https://127.0.0.1:1'));
     admin.close();
     admin.close();
     await expect(admin.status()).rejects.toBeInstanceOf(EtcdError);
   });
 
-  it('refuses plaintext endpoints, useless deadlines and unreadable certificates', async () => {
+  it('rejects a plaintext endpoint, a zero deadline and an invalid key', async () => {
     await expect(connectEtcd(asClient('http://127.0.0.1:2379'))).rejects.toThrow(RangeError);
     await expect(connectEtcd({ ...asClient('https://127.0.0.1:1'), deadlineMs: 0 })).rejects.toThrow(
       RangeError,

@@ -46,7 +46,7 @@ const conf =
   'ETCD_NAME="etcd0"\nETCD_DATA_DIR="/var/lib/etcd/default.etcd"\nETCD_LISTEN_CLIENT_URLS="https://10.0.0.1:2379"\n';
 
 describe("a distribution's etcd unit", () => {
-  it('of CentOS 7 passes flags that collide with the very file it loads', () => {
+  it('on CentOS 7 passes flags that conflict with its own environment file', () => {
     const unit = parseUnit(centos7);
     expect(unit.environmentFiles).toEqual([{ path: '/etc/etcd/etcd.conf', optional: true }]);
     expect(classifyUnit(unit, conf)).toEqual({
@@ -60,7 +60,7 @@ describe("a distribution's etcd unit", () => {
     });
   });
 
-  it('of Debian 12 leaves everything to the environment', () => {
+  it('on Debian 12 is configured only by environment variables', () => {
     const unit = parseUnit(debian12);
     expect(unit.environment).toEqual({
       DAEMON_ARGS: '',
@@ -70,7 +70,7 @@ describe("a distribution's etcd unit", () => {
     expect(classifyUnit(unit, '')).toEqual({ style: 'environment', flags: [], conflicts: [] });
   });
 
-  it('of Debian 12 has flags after all when its defaults file sets them', () => {
+  it('on Debian 12 passes flags if its defaults file sets DAEMON_ARGS', () => {
     expect(classifyUnit(parseUnit(debian12), 'DAEMON_ARGS="--name etcd7 --pre-vote"\n')).toEqual({
       style: 'flags',
       flags: ['name', 'pre-vote'],
@@ -78,7 +78,7 @@ describe("a distribution's etcd unit", () => {
     });
   });
 
-  it('has no conflict left once a drop-in owns ExecStart', () => {
+  it('has no conflicts once a drop-in overrides ExecStart', () => {
     const unit = parseUnit(centos7 + ours);
     expect(unit.execStart).toEqual(['/usr/bin/etcd']);
     expect(unit.environmentFiles).toEqual([{ path: '/etc/etcd/etcd.conf', optional: false }]);
@@ -94,7 +94,7 @@ describe("a distribution's etcd unit", () => {
     expect(classifyUnit(unit, conf).style).toBe('configFile');
   });
 
-  it('may name the YAML file in the environment', () => {
+  it('can set the YAML config file through ETCD_CONFIG_FILE', () => {
     const unit = {
       execStart: ['/usr/bin/etcd'],
       environment: { ETCD_CONFIG_FILE: '/x' },
@@ -103,7 +103,7 @@ describe("a distribution's etcd unit", () => {
     expect(classifyUnit(unit, '').style).toBe('configFile');
   });
 
-  it('is recognised from what systemctl show prints', () => {
+  it('is classified from the output of systemctl show', () => {
     const shown = (argv: string) =>
       `{ path=/usr/bin/etcd ; argv[]=${argv} ; ignore_errors=no ; start_time=[n/a] ; stop_time=[n/a] ; pid=0 }`;
     const unit = (argv: string) => ({ execStart: [shown(argv)], environment: {}, environmentFiles: [] });
@@ -121,7 +121,7 @@ describe("a distribution's etcd unit", () => {
     ]);
   });
 
-  it('that only sets an empty variable does not collide: etcd ignores those', () => {
+  it('has no conflict between a flag and an empty variable, which etcd ignores', () => {
     const unit = {
       execStart: ['/usr/bin/etcd --name x'],
       environment: { ETCD_NAME: '' },

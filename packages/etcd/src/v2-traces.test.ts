@@ -6,7 +6,7 @@ const own = { Children: { members: { Children: { a1: { Children: null } } } } };
 const store = (clients: object) =>
   Buffer.from(JSON.stringify({ Root: { Children: { '0': own, '1': clients } } }));
 
-it('keys of clients count, and empty directories, and nothing of etcd itself', () => {
+it("counts client keys and empty directories, but not etcd's internal keys", () => {
   expect(countV2Keys(new Uint8Array())).toBe(0);
   expect(countV2Keys(store({ Children: null }))).toBe(0);
   expect(countV2Keys(store({ Children: { flannel: { Children: null } } }))).toBe(1);
@@ -18,7 +18,7 @@ const field = (number: number, text: string) =>
 const request = (method: string, path: string) =>
   Buffer.concat([Buffer.from([0x08, 0xff, 0x01]), field(2, method), field(3, path)]);
 
-it('a request of a client is told from the members and the version that etcd writes', () => {
+it("distinguishes v2 client requests from etcd's own member and version writes", () => {
   expect(isV2Request(request('PUT', '/1/flannel'))).toBe(true);
   expect(isV2Request(request('DELETE', '/0/version2'))).toBe(true);
   expect(isV2Request(request('PUT', '/0/version'))).toBe(false);

@@ -12,7 +12,7 @@ describe('etcd versions', () => {
     ['3.5.16-rc', [3, 5, 16], '3.5.16-rc'],
     [' 3.4.23+dfsg \n', [3, 4, 23], '3.4.23+dfsg'],
     ['etcd Version: 3.6.0\r\nGit SHA: abc\r\n', [3, 6, 0], '3.6.0'],
-  ])('%j is read', (text, [major, minor, patch], full) => {
+  ])('%j is parsed', (text, [major, minor, patch], full) => {
     expect(parseEtcdVersion(text)).toEqual({ major, minor, patch, text: full });
   });
 
@@ -24,11 +24,11 @@ describe('etcd versions', () => {
     '3.4.x',
     '3.4.23 3.5.1',
     '-3.4.1',
-  ])('%j is not taken for a version', (text) => {
+  ])('%j is not parsed as a version', (text) => {
     expect(parseEtcdVersion(text)).toBeUndefined();
   });
 
-  it('versions order by their numbers, not their text', () => {
+  it('versions are ordered numerically', () => {
     const numbers = fc.tuple(fc.nat(20), fc.nat(20), fc.nat(200));
     fc.assert(
       fc.property(numbers, numbers, (a, b) => {
@@ -59,13 +59,13 @@ describe('etcd versions', () => {
     ['3.7.0', 'ok', undefined],
     ['3.8.0', 'warn', /newer than any/],
     ['4.0.0', 'refuse', /major/],
-  ])('%s is judged: %s', (text, kind, why) => {
+  ])('the support check for %s returns %s', (text, kind, why) => {
     const judgement = checkVersionSupport(version(text));
     expect(judgement.kind).toBe(kind);
     if (judgement.kind !== 'ok') expect(judgement.why).toMatch(why!);
   });
 
-  it('every version that is not refused has features', () => {
+  it('every accepted version has a feature table entry', () => {
     const any = fc.tuple(fc.nat(5), fc.nat(12), fc.nat(40)).map((numbers) => version(numbers.join('.')));
     fc.assert(
       fc.property(any, (each) => {
@@ -87,11 +87,14 @@ describe('etcd versions', () => {
     ['3.6.11', true, 'quorum'],
     ['3.7.0', true, 'quorum'],
     ['3.9.0', true, 'quorum'],
-  ] as const)('%s: has learners: %s; takes a new member when connected to %s', (text, learners, addNeeds) => {
-    expect(featuresOf(version(text))).toMatchObject({ learners, addNeeds, hashKV: true });
-  });
+  ] as const)(
+    '%s: supports learners: %s; member add needs a connection to %s',
+    (text, learners, addNeeds) => {
+      expect(featuresOf(version(text))).toMatchObject({ learners, addNeeds, hashKV: true });
+    },
+  );
 
-  it('a minor newer than the table has the features of the newest', () => {
+  it('an unknown newer minor version gets the features of the newest known one', () => {
     expect(minorOf(version('3.9.1'))).toBe('3.9');
     expect(featuresOf(version('3.9.1'))).toEqual(featuresOf(version('3.7.0')));
     expect(() => featuresOf(version('3.2.9'))).toThrow(RangeError);

@@ -121,14 +121,14 @@ function sample(): SegmentWriter {
   return writer.hardState(3, 19).entry(3, 21);
 }
 
-describe('how far a WAL goes', () => {
-  it('is its last hard state and its last entry', () => {
+describe('the WAL position', () => {
+  it('comes from the last hard state and the last entry', () => {
     const expected = { term: '3', commit: '19', lastTerm: '3', lastIndex: '21' };
     expect(read([sample().done(1024)])).toEqual({ kind: 'position', torn: false, ...expected });
     expect(read([sample().done()])).toEqual({ kind: 'position', torn: false, ...expected });
   });
 
-  it('is the same in whatever portions it is read', () => {
+  it('does not depend on the read chunk size', () => {
     const segment = sample().done(512);
     fc.assert(
       fc.property(fc.integer({ min: 1, max: segment.length }), (portionBytes) => {
@@ -137,7 +137,7 @@ describe('how far a WAL goes', () => {
     );
   });
 
-  it('goes back where a new leader replaced entries, and not below a snapshot', () => {
+  it('moves back if a new leader overwrote entries, and forward to a newer snapshot', () => {
     const rewritten = sample().hardState(4, 19).entry(4, 20);
     expect(read([rewritten.done()])).toMatchObject({ lastTerm: '4', lastIndex: '20' });
     const received = sample().snapshot(5, 900);
@@ -146,7 +146,7 @@ describe('how far a WAL goes', () => {
     expect(read([sample().snapshot(2, 10).done()])).toMatchObject({ lastTerm: '3', lastIndex: '21' });
   });
 
-  it('is found in the segment before when the newest was cut a moment ago', () => {
+  it('comes from the previous segment if the newest has no entries yet', () => {
     const older = sample();
     const newest = new SegmentWriter(older).hardState(3, 21);
     const both = [older.done(), newest.done(4096)];
@@ -161,7 +161,7 @@ describe('how far a WAL goes', () => {
     expect(read([both[1]!])).toMatchObject({ kind: 'position', lastIndex: '0' });
   });
 
-  it('keeps numbers exact beyond what a double holds', () => {
+  it('is exact above the safe integer range', () => {
     const writer = new SegmentWriter().hardState(2 ** 60, 2 ** 55).entry(2 ** 60, 2 ** 62);
     expect(read([writer.done()])).toMatchObject({
       term: '1152921504606846976',
@@ -169,17 +169,17 @@ describe('how far a WAL goes', () => {
     });
   });
 
-  it('is nowhere before anything was written', () => {
+  it('is empty if nothing has been written', () => {
     expect(read([])).toEqual({ kind: 'empty' });
     expect(read([new Uint8Array(5), new Uint8Array(4096)])).toEqual({ kind: 'empty' });
   });
 });
 
-describe('the unfinished end of a WAL', () => {
+describe('an incomplete WAL tail', () => {
   const writer = sample();
   const segment = writer.done();
 
-  it('cut anywhere, gives the position before the cut, as torn', () => {
+  it('truncated at any offset is reported as torn, at the last complete record', () => {
     fc.assert(
       fc.property(fc.integer({ min: writer.ends[1]!.at, max: segment.length }), (cut) => {
         const { at, position } = writer.ends.filter((each) => each.at <= cut).at(-1)!;
@@ -188,7 +188,7 @@ describe('the unfinished end of a WAL', () => {
     );
   });
 
-  it('with zeros from some sector on, gives the position before, as torn where a record was begun', () => {
+  it('zeroed from a sector onward is reported as torn if a record is incomplete', () => {
     const sectors = Math.floor(segment.length / 512);
     for (let sector = 1; sector < sectors; sector++) {
       const zeroed = Buffer.concat([segment.subarray(0, sector * 512), Buffer.alloc(8192)]);
@@ -198,7 +198,7 @@ describe('the unfinished end of a WAL', () => {
     }
   });
 
-  it('with records behind a hole, is torn: etcd reads up to the hole', () => {
+  it('with records after a zeroed gap is reported as torn, because etcd stops at the gap', () => {
     const { at, position } = writer.ends[10]!;
     const hole = Buffer.from(segment);
     hole.fill(0, at, at + 16);
@@ -206,7 +206,7 @@ describe('the unfinished end of a WAL', () => {
     expect(read([hole], 64)).toEqual({ ...position, torn: true });
   });
 
-  it('is corrupt in a segment that is not the newest', () => {
+  it('is reported as corrupt in an older segment', () => {
     const next = new SegmentWriter(writer).done();
     const tail = read([segment.subarray(0, segment.length - 3), next]);
     expect(tail).toMatchObject({
@@ -221,7 +221,7 @@ describe('a damaged WAL', () => {
   const segment = writer.done(2048);
   const written = writer.done().length;
 
-  it('is never taken for one that goes further, or as far, when a bit is flipped', () => {
+  it('with a flipped bit never yields a position past the damaged record, unless the flip is harmless', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: written * 8 - 1 }), (bit) => {
         const flipped = Buffer.from(segment);
@@ -244,7 +244,7 @@ describe('a damaged WAL', () => {
     );
   });
 
-  it('is corrupt when the payload of an entry in the middle is not what was written', () => {
+  it('is corrupt if an entry in the middle fails its checksum', () => {
     const flipped = Buffer.from(segment);
     const { at, position } = writer.ends[8]!;
     flipped[at + 60]! ^= 4;
@@ -256,7 +256,7 @@ describe('a damaged WAL', () => {
     });
   });
 
-  it('is corrupt when a segment is missing between two, or when the first is not a segment', () => {
+  it('is corrupt if a segment is missing or the first record is invalid', () => {
     const [first, second] = [sample(), new SegmentWriter()];
     const third = new SegmentWriter(new SegmentWriter(first).entry(3, 22));
     expect(read([first.done(), third.done()])).toMatchObject({
@@ -273,7 +273,7 @@ describe('a damaged WAL', () => {
     });
   });
 
-  it('is corrupt when a record is of no known type, or belongs to another member', () => {
+  it('is corrupt if a record has an unknown type or conflicting metadata', () => {
     const { at } = writer.ends[8]!;
     for (const [type, why] of [
       [7, /unknown record type 7/],
@@ -285,18 +285,18 @@ describe('a damaged WAL', () => {
     }
   });
 
-  it('is corrupt when a record is right by its checksum and still not an entry', () => {
+  it('is corrupt if a record has a valid checksum but cannot be decoded', () => {
     const tail = read([sample().nonsense().done()]);
     expect(tail).toMatchObject({ kind: 'corrupt', before: { lastIndex: '21' } });
   });
 
-  it('is read to some answer, whatever the bytes', () => {
+  it('does not make the reader throw, whatever its bytes', () => {
     fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => void read([bytes, bytes], 7)));
   });
 });
 
-describe('positions in a raft log', () => {
-  it('compare by term, then by index, as numbers', () => {
+describe('raft log positions', () => {
+  it('are compared numerically by term, then by index', () => {
     const at = (term: string, index: string) => ({ term, index });
     expect(comparePositions(at('2', '9'), at('2', '10'))).toBeLessThan(0);
     expect(comparePositions(at('10', '1'), at('9', '100'))).toBeGreaterThan(0);
@@ -304,7 +304,7 @@ describe('positions in a raft log', () => {
     expect(comparePositions(at('3', '18446744073709551615'), at('3', '18446744073709551614'))).toBe(1);
   });
 
-  it('a WAL is behind what was seen of its member when either number is lower', () => {
+  it("a WAL is behind its member's last observed position if the term or index is lower", () => {
     const wal = { term: '5', commit: '90', lastTerm: '4', lastIndex: '100' };
     expect(isBehind(wal, { term: '5', index: '100' })).toBe(false);
     expect(isBehind(wal, { term: '4', index: '99' })).toBe(false);
@@ -314,8 +314,8 @@ describe('positions in a raft log', () => {
   });
 });
 
-describe('the checksum of a WAL', () => {
-  it('is CRC-32C, and the same in one go and in parts', () => {
+describe('the WAL checksum', () => {
+  it('is CRC-32C and can be computed incrementally', () => {
     expect(crc32c(Buffer.from('123456789'), 0)).toBe(0xe3069283);
     expect(crc32c(new Uint8Array(32), 0)).toBe(0x8a9136aa);
     fc.assert(

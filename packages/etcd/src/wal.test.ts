@@ -10,12 +10,12 @@ const segment = Buffer.from(
 );
 const ids = { kind: 'ok', nodeId: 'd622127685879b3c', clusterId: '6656feb867e68582' };
 
-describe('the head of a WAL segment', () => {
-  it('tells the member and the cluster that it belongs to', () => {
+describe('WAL segment metadata', () => {
+  it('contains the member and cluster IDs', () => {
     expect(readWalMetadata(segment)).toEqual(ids);
   });
 
-  it('is read the same from the middle of a larger buffer', () => {
+  it('can be read from the middle of a larger buffer', () => {
     const padded = Buffer.concat([Buffer.alloc(3, 7), segment]);
     expect(readWalMetadata(padded.subarray(3))).toEqual(ids);
   });
@@ -25,14 +25,14 @@ describe('the head of a WAL segment', () => {
     expect(readWalMetadata(new Uint8Array(64 * 1024))).toEqual({ kind: 'empty' });
   });
 
-  it('is corrupt when it is cut off anywhere before the end of the metadata', () => {
+  it('is rejected if it is truncated at any offset', () => {
     const length = segment.length;
     for (let end = 1; end < length; end++) {
       expect(readWalMetadata(segment.subarray(0, end)).kind, `cut at ${end}`).not.toBe('ok');
     }
   });
 
-  it('never gives other ids when one bit of it is flipped', () => {
+  it('never yields wrong IDs if one bit is flipped', () => {
     for (let bit = 0; bit < segment.length * 8; bit++) {
       const flipped = Buffer.from(segment);
       flipped[bit >> 3]! ^= 1 << (bit & 7);
@@ -44,7 +44,7 @@ describe('the head of a WAL segment', () => {
     expect(readWalMetadata(last)).toEqual({ kind: 'corrupt', why: expect.any(String) });
   });
 
-  it('of a later segment counts its checksum on from the one before', () => {
+  it('has a checksum that is chained from the previous segment', () => {
     const wrongSeed = Buffer.from(segment);
     const at = wrongSeed.indexOf(Buffer.from([0x10, 0x00]));
     wrongSeed[at + 1] = 1;
@@ -54,11 +54,11 @@ describe('the head of a WAL segment', () => {
     });
   });
 
-  it('reads any bytes without failing', () => {
+  it('is parsed from arbitrary bytes without throwing', () => {
     fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => void readWalMetadata(bytes)));
   });
 
-  it('is looked for in segments only', () => {
+  it('is read only from files with a segment name', () => {
     expect(isWalSegment('0000000000000000-0000000000000000.wal')).toBe(true);
     expect(['0.tmp', '0000000000000001-0000000000000002.wal.broken', 'x.wal'].filter(isWalSegment)).toEqual(
       [],

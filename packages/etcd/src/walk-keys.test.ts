@@ -51,7 +51,7 @@ async function walked(keys: readonly Buffer[], limit: number, tooLargeFrom?: num
   return { ...store, pages, seen: pages.flatMap((page) => page.keys.map(({ key }) => key)) };
 }
 
-it('a walk meets every key once and in order, whatever the keys and the size of a page', async () => {
+it('a walk returns every key once and in order, for any keys and page size', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(someKey, { maxLength: 200 }),
@@ -67,7 +67,7 @@ it('a walk meets every key once and in order, whatever the keys and the size of 
   );
 });
 
-it('pages that are too large to be sent are asked for again with fewer keys', async () => {
+it('a page that is too large is requested again with fewer keys', async () => {
   const keys = Array.from({ length: 100 }, (_, at) => Buffer.from(`key-${at}`));
   const { seen, pages } = await walked(keys, 64, 9);
   expect(seen).toHaveLength(100);
@@ -75,17 +75,17 @@ it('pages that are too large to be sent are asked for again with fewer keys', as
 });
 
 it.each<[string, (at: number) => string]>([
-  ['numbered', (at) => `/registry/pods/object-${String(at).padStart(6, '0')}`],
+  ['in a numbered sequence', (at) => `/registry/pods/object-${String(at).padStart(6, '0')}`],
   [
     'in namespaces of forty',
     (at) => `/kubernetes.io/pods/namespace-${Math.floor(at / 40)}/${(at * 7_919) % 100_003}`,
   ],
   [
-    'of four kinds, one with nearly all',
+    'under four prefixes, one of them dominant',
     (at) =>
       `/k8s/${at % 50 === 0 ? at % 3 : 'events'}/${((at * 7_919) % 100_003).toString(36)}-a-long-name-behind-it`,
   ],
-])('keys %s: etcd looks at each of them a few times, not once for each page', async (_name, keyOf) => {
+])('keys %s: etcd scans each key a few times, not once per page', async (_name, keyOf) => {
   const count = 20_000;
   const { looked, calls, seen } = await walked(
     Array.from({ length: count }, (_, at) => Buffer.from(keyOf(at))),

@@ -4,7 +4,7 @@ import { assertIssued, type IssuedExpectation } from './assert-issued.js';
 import { parseCertificate } from './read-certificate.js';
 import { sampleAuthority, sampleLeaf } from './testdata/samples.js';
 
-describe('a certificate that does not read back as asked never leaves the package', () => {
+describe('the self-check of an issued certificate', () => {
   let pem: string;
   let asked: IssuedExpectation;
 
@@ -27,7 +27,7 @@ describe('a certificate that does not read back as asked never leaves the packag
     };
   });
 
-  test('one that does is returned', () => {
+  test('returns a certificate that matches the request', () => {
     expect(assertIssued(pem, asked)).toBe(pem);
   });
 
@@ -43,14 +43,14 @@ describe('a certificate that does not read back as asked never leaves the packag
     ['extended key usage', ({ usages }) => ({ usages: { ...usages, extended: [] } })],
     ['CA flag', () => ({ isCA: true })],
     ['issuer', () => ({ issuer: undefined })],
-  ])('another %s is noticed', (what, change) => {
+  ])('detects a mismatch in the %s', (what, change) => {
     expect(() => assertIssued(pem, { ...asked, ...change(asked) })).toThrow(what);
     expect(() => assertIssued(pem, { ...asked, ...change(asked) })).toThrow(
       expect.objectContaining({ code: 'selfCheckFailed' }),
     );
   });
 
-  test('another key, and a signature of another CA, are noticed', async () => {
+  test('detects a wrong public key and a signature from another CA', async () => {
     const { publicKey } = crypto.generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
     expect(() => assertIssued(pem, { ...asked, publicKey })).toThrow('(public key)');
     const sameName = parseCertificate((await sampleAuthority()).certificate);

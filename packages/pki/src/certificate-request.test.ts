@@ -24,7 +24,7 @@ describe('a certificate request', () => {
     { algo: 'rsa', size: 3072 },
     { algo: 'ecdsa', size: 256 },
     { algo: 'ecdsa', size: 384 },
-  ])('gives the CA its public key: $algo $size', async (request) => {
+  ])("carries the requester's public key: $algo $size", async (request) => {
     const { key, pem } = await sampleRequest(request);
     const read = await readRequest(pem);
     const spki = crypto.createPublicKey(key).export({ type: 'spki', format: 'der' });
@@ -33,7 +33,7 @@ describe('a certificate request', () => {
     expect(read.publicKeySha256).toBe(crypto.createHash('sha256').update(spki).digest('hex'));
   });
 
-  test('over 16 KiB is refused before it is parsed', async () => {
+  test('over 16 KiB is rejected before it is parsed', async () => {
     const { pem } = await sampleRequest();
     await expect(readRequest(pem + ' '.repeat(16 * 1024))).rejects.toMatchObject({
       code: 'badRequest',
@@ -42,7 +42,7 @@ describe('a certificate request', () => {
     await expect(readRequest('x'.repeat(10_000_000))).rejects.toMatchObject({ code: 'badRequest' });
   });
 
-  test('with the public key of another is refused: its maker does not hold the private key', async () => {
+  test('with a substituted public key is rejected because its signature does not match', async () => {
     const [mine, theirs] = await Promise.all([sampleRequest(), sampleRequest()]);
     const der = derOf(mine.pem);
     const spki = (pem: string) => crypto.createPublicKey(pem).export({ type: 'spki', format: 'der' });
@@ -53,7 +53,7 @@ describe('a certificate request', () => {
     );
   });
 
-  test('is refused, never half read, whichever byte is changed', async () => {
+  test('with any byte changed is rejected', async () => {
     const { pem } = await sampleRequest();
     const original = await readRequest(pem);
     const der = derOf(pem);
@@ -71,7 +71,7 @@ describe('a certificate request', () => {
     expect(original.key).toEqual(p256);
   });
 
-  test('cut anywhere is refused', async () => {
+  test('that is truncated is rejected', async () => {
     const der = derOf((await sampleRequest()).pem);
     for (let length = 0; length < der.length; length += 7) {
       const cut = encodePem('CERTIFICATE REQUEST', der.subarray(0, length));
@@ -80,33 +80,33 @@ describe('a certificate request', () => {
   });
 
   test.each([
-    ['nothing at all', '', 'not PEM'],
-    ['another kind of PEM', encodePem('CERTIFICATE', Buffer.from([0x30, 0])), 'CERTIFICATE REQUEST'],
-    [
-      'text instead of base64',
-      '-----BEGIN CERTIFICATE REQUEST-----\n!!\n-----END CERTIFICATE REQUEST-----',
-      'base64',
-    ],
-    ['no end', '-----BEGIN CERTIFICATE REQUEST-----\nMAA=', 'truncated'],
+    ['empty', '', 'not PEM'],
+    ['another PEM type', encodePem('CERTIFICATE', Buffer.from([0x30, 0])), 'CERTIFICATE REQUEST'],
+    ['not base64', '-----BEGIN CERTIFICATE REQUEST-----\n!!\n-----END CERTIFICATE REQUEST-----', 'base64'],
+    ['missing its END line', '-----BEGIN CERTIFICATE REQUEST-----\nMAA=', 'truncated'],
     ['an empty sequence', encodePem('CERTIFICATE REQUEST', Buffer.from([0x30, 0])), 'is damaged'],
-    ['lengths without end', encodePem('CERTIFICATE REQUEST', Buffer.from([0x30, 0x80, 0, 0])), 'is damaged'],
-    ['a hundred nested parts', encodePem('CERTIFICATE REQUEST', Buffer.alloc(100, 0x30)), 'is damaged'],
-  ])('that is %s is refused', async (_what, pem, why) => {
+    [
+      'encoded with an indefinite length',
+      encodePem('CERTIFICATE REQUEST', Buffer.from([0x30, 0x80, 0, 0])),
+      'is damaged',
+    ],
+    ['a run of 100 SEQUENCE tags', encodePem('CERTIFICATE REQUEST', Buffer.alloc(100, 0x30)), 'is damaged'],
+  ])('that is %s is rejected', async (_what, pem, why) => {
     await expect(readRequest(pem)).rejects.toThrow(why);
   });
 
-  test('with bytes after its end is refused', async () => {
+  test('with trailing bytes is rejected', async () => {
     const der = derOf((await sampleRequest()).pem);
     const longer = encodePem('CERTIFICATE REQUEST', Buffer.concat([der, Buffer.of(0)]));
     await expect(readRequest(longer)).rejects.toThrow('trailing bytes');
   });
 
-  test('two in one text are refused: it would not be clear which one is meant', async () => {
+  test('is rejected as ambiguous if the text has two PEM blocks', async () => {
     const { pem } = await sampleRequest();
     await expect(readRequest(pem + pem)).rejects.toThrow('2 PEM blocks');
   });
 
-  test('for a private key that is none fails without showing a byte of it', async () => {
+  test('cannot be created from a corrupt private key, and the error does not leak the key', async () => {
     const key = await generateKey(p256);
     const broken = key.replace(/\n[^\n]{8}/, '\nAAAAAAAA');
     const error: unknown = await createRequest({ key: broken, subject }).catch((thrown: unknown) => thrown);
@@ -118,7 +118,7 @@ describe('a certificate request', () => {
     }
   });
 
-  test('for a subject or hosts that are bad is refused', async () => {
+  test('cannot be created with an invalid subject or host', async () => {
     const key = await generateKey(p256);
     await expect(createRequest({ key, subject: { CN: 'node\n', names: [] } })).rejects.toMatchObject({
       code: 'badSubject',
@@ -129,13 +129,13 @@ describe('a certificate request', () => {
   });
 });
 
-describe('keys', () => {
-  test('are written as PKCS#8, which Java clients need', async () => {
+describe('generated keys', () => {
+  test('are encoded as PKCS#8, which Java clients need', async () => {
     expect(await generateKey(p256)).toMatch(/^-----BEGIN PRIVATE KEY-----\n/);
     expect(await generateKey({ algo: 'rsa', size: 2048 })).toMatch(/^-----BEGIN PRIVATE KEY-----\n/);
   });
 
-  test('of other kinds and sizes are refused by name', async () => {
+  test('with an unsupported algorithm or size are rejected, and the error names both', async () => {
     for (const request of [
       { algo: 'rsa', size: 1024 },
       { algo: 'ecdsa', size: 521 },

@@ -14,10 +14,10 @@ function problemsOf(read: () => unknown): Record<string, string> {
       return Object.fromEntries(error.problems.map(({ path, message }) => [path, message]));
     throw error;
   }
-  throw new Error('it was accepted');
+  throw new Error('the input was accepted');
 }
 
-describe("the runbook's files are read as they are", () => {
+describe("parses the runbook's unmodified cfssl files", () => {
   test('etcd-root-ca-csr.json', () => {
     expect(readCsrJson(fixture('etcd-root-ca-csr.json'), 'ca')).toEqual({
       CN: 'etcd-root-ca',
@@ -50,8 +50,8 @@ describe("the runbook's files are read as they are", () => {
   });
 });
 
-describe('a request file', () => {
-  test("gets cfssl's defaults for what it leaves out", () => {
+describe('a CSR JSON file', () => {
+  test("gets cfssl's defaults for omitted fields", () => {
     expect(readCsrJson('\uFEFF{"CN":"x"}', 'f')).toEqual({
       CN: 'x',
       names: [],
@@ -61,7 +61,7 @@ describe('a request file', () => {
     });
   });
 
-  test('may limit a CA to 0 CAs below it only by pathlenzero, as in cfssl', () => {
+  test('sets path length 0 only through pathlenzero, as in cfssl', () => {
     const pathLength = (ca: object) => readCsrJson(JSON.stringify({ CN: 'x', ca }), 'f').ca.pathLength;
     expect(pathLength({ pathlen: 0 })).toBeUndefined();
     expect(pathLength({ pathlenzero: true })).toBe(0);
@@ -69,7 +69,7 @@ describe('a request file', () => {
     expect(() => pathLength({ pathlen: 2, pathlenzero: true })).toThrow('contradict');
   });
 
-  test('with many mistakes has them all reported at once, each with its path', () => {
+  test('has all its errors reported at once, each with its JSON path', () => {
     const text = JSON.stringify({
       cn: 'lower case',
       names: [{ C: 'China', ST: 'a\u200b', X: 1 }, 'not an object'],
@@ -98,7 +98,7 @@ describe('a request file', () => {
     expect(() => readCsrJson(text, 'csr.json')).toThrow(/^csr\.json:\n {2}\$/);
   });
 
-  test('that is not JSON is refused with its line and column', () => {
+  test('with invalid JSON is rejected with the line and column', () => {
     expect(() => readCsrJson('{\n  "CN": "x",\n}', 'csr.json')).toThrow(
       /^csr\.json: line 3, column 1: invalid JSON/,
     );
@@ -109,11 +109,11 @@ describe('a request file', () => {
 });
 
 describe('a signing configuration', () => {
-  test("without default gets cfssl's own: one year, server and client", () => {
+  test("without a default profile gets cfssl's default expiry of one year", () => {
     expect(readConfigJson('{"signing":{}}', 'f').default).toMatchObject({ expiry: '8760h' });
   });
 
-  test('keeps its profiles by name, and the default may be without usages, as cfssl prints it', () => {
+  test('keeps named profiles and allows a default without usages, as cfssl prints it', () => {
     const config = readConfigJson(
       '{"signing":{"default":{"expiry":"168h"},"profiles":{"www":{"expiry":"1h","usages":["server auth"],"backdate":"1h"}}}}',
       'f',
@@ -122,7 +122,7 @@ describe('a signing configuration', () => {
     expect(config.profiles.get('www')).toEqual({ expiry: '1h', usages: ['server auth'], backdate: '1h' });
   });
 
-  test('with mistakes has them all reported at once', () => {
+  test('has all its errors reported at once', () => {
     const profile = { usages: ['signing', 'sever auth'], expiry: '', crl_url: 'http://x' };
     const text = JSON.stringify({
       signing: { default: profile, profiles: { p: { usages: [] } } },

@@ -60,7 +60,7 @@ test.each<Case>([
   ['no subject key identifier', issuingWith({ subjectKeyIdentifier: 'none' })],
   ['no authority key identifier', issuingWith({ authorityKeyIdentifier: 'none' })],
   ['a directory name', issuingWith({ nameConstraints: 'critical,permitted;dirName:directory' })],
-])('is fatal: %s', (text, options) => {
+])('a CA chain problem is fatal: %s', (text, options) => {
   expect(authorityProblems(companyChain(options).chain, new Date())).toMatchObject(only(text, true));
 });
 
@@ -73,11 +73,11 @@ test.each<Case>([
     '(permitted: DNS:example.org; excluded: IP:127.0.0.0/8)',
     issuingWith({ nameConstraints: 'critical,permitted;DNS:example.org,excluded;IP:127.0.0.0/255.0.0.0' }),
   ],
-])('is a warning: %s', (text, options) => {
+])('a CA chain problem is a warning: %s', (text, options) => {
   expect(authorityProblems(companyChain(options).chain, new Date())).toMatchObject(only(text, false));
 });
 
-test('reports dates, a missing root, and a root that is present but cannot sign', () => {
+test('reports a CA outside its validity period, a missing root and a root that cannot sign', () => {
   const { root, issuing } = companyChain();
   expect(authorityProblems(root.certificate, new Date(0))).toMatchObject(only('not valid before', true));
   expect(authorityProblems(root.certificate, new Date('2999-01-01'))).toMatchObject(only('expired', true));

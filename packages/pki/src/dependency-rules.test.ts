@@ -14,12 +14,12 @@ function modulesOf(text: string): string[] {
   return [...imports].map((match) => match[1] ?? match[2] ?? match[3] ?? '');
 }
 
-test('the package uses node:crypto, node:util, zod and node-forge, and nothing else of the world', () => {
+test('the package imports only node:crypto, node:util, zod and node-forge', () => {
   const outside = sources.flatMap(({ text }) => modulesOf(text)).filter((module) => !module.startsWith('./'));
   expect([...new Set(outside)].sort()).toEqual(['node-forge/lib/asn1.js', 'node:crypto', 'node:util', 'zod']);
 });
 
-test('node-forge is loaded in one place, and only when a certificate or request is built', () => {
+test('node-forge is imported lazily and from a single file', () => {
   const users = sources.filter(
     ({ file, text }) =>
       file !== 'forge-asn1.d.ts' && modulesOf(text).some((name) => name.startsWith('node-forge')),

@@ -17,11 +17,14 @@ test.each([
   [80, 19, 'soon'],
   [80, 9, 'urgent'],
   [undefined, 89, 'soon'],
-] as const)('of %s days, with %s left: %s', (days, left, standing) => {
-  expect(classifyExpiry(life(days, left), now)).toBe(standing);
-});
+] as const)(
+  'a certificate valid for %s days with %s days left is classified as %s',
+  (days, left, standing) => {
+    expect(classifyExpiry(life(days, left), now)).toBe(standing);
+  },
+);
 
-test('is due past two thirds of its life', () => {
+test('a certificate is due for renewal after two thirds of its lifetime', () => {
   expect(isDueForRenewal(life(90, 31), now)).toBe(false);
   expect(isDueForRenewal(life(90, 29), now)).toBe(true);
   expect(isDueForRenewal(life(undefined, 89), now)).toBe(true);

@@ -13,33 +13,33 @@ describe('parseExpiry', () => {
     ['.5h', 0.5 * hourMs],
     ['90s', 90_000],
     ['2562047h47m', 9_223_372_020_000],
-  ])('reads %s as Go does', (text, ms) => {
+  ])('parses %s as Go does', (text, ms) => {
     expect(parseExpiry(text)).toBe(ms);
   });
 
   test.each(['', 'h', '10', '1h ', ' 1h', '1h30', '1..5h', '1e3h', '1ms', '１h', '0h', '0s', '0.0001s'])(
-    'refuses %j',
+    'rejects %j',
     (text) => {
       expect(() => parseExpiry(text)).toThrow(expect.objectContaining({ code: 'badExpiry' }));
     },
   );
 
-  test('says how to write a year when it is given as days or years', () => {
+  test('suggests hours if the expiry is given in days or years', () => {
     expect(() => parseExpiry('10y')).toThrow('8760h for one year');
     expect(() => parseExpiry('3650d')).toThrow('8760h for one year');
   });
 
-  test('refuses a negative expiry, which cfssl turns into a certificate that ends before it begins', () => {
+  test('rejects a negative expiry, for which cfssl issues a certificate that is never valid', () => {
     expect(() => parseExpiry('-1h')).toThrow('no leading + or - sign');
   });
 
-  test('refuses what is longer than cfssl can hold', () => {
+  test("rejects a duration above cfssl's maximum of 292 years", () => {
     expect(() => parseExpiry('2562048h')).toThrow('292 years');
     expect(() => parseExpiry(`${'9'.repeat(30)}h`)).toThrow('292 years');
     expect(() => parseExpiry(`${'9'.repeat(300)}h`)).toThrow(expect.objectContaining({ code: 'badExpiry' }));
   });
 
-  test('every sum of hours, minutes and seconds is read back', () => {
+  test('parses any combination of hours, minutes and seconds', () => {
     const part = fc.nat({ max: 100_000 });
     fc.assert(
       fc.property(part, part, part, (h, m, s) => {
@@ -50,7 +50,7 @@ describe('parseExpiry', () => {
     );
   });
 
-  test('any text is either a positive bounded number of milliseconds or a bad expiry', () => {
+  test('returns a positive, bounded duration or throws badExpiry for any text', () => {
     const text = fc.oneof(fc.string(), fc.stringMatching(/^[0-9.hmsdy+-]{0,12}$/));
     fc.assert(
       fc.property(text, (input) => {
@@ -66,20 +66,20 @@ describe('parseExpiry', () => {
 });
 
 describe('validityFor', () => {
-  test('starts five minutes before the nearest minute and lasts the whole expiry from there', () => {
+  test('backdates by five minutes from the nearest minute and counts the expiry from there', () => {
     const at = (iso: string) => validityFor({ expiry: '1h', now: new Date(iso) });
     expect(at('2026-01-01T10:00:29.999Z').notBefore.toISOString()).toBe('2026-01-01T09:55:00.000Z');
     expect(at('2026-01-01T10:00:30.000Z').notBefore.toISOString()).toBe('2026-01-01T09:56:00.000Z');
     expect(at('2026-01-01T10:00:00.000Z').notAfter.toISOString()).toBe('2026-01-01T10:55:00.000Z');
   });
 
-  test('refuses an expiry so short that the certificate would be over at once', () => {
+  test('rejects an expiry so short that the certificate would already be expired', () => {
     expect(() => validityFor({ expiry: '4m', now: new Date('2026-01-01T10:00:00Z') })).toThrow(
       'already be expired',
     );
   });
 
-  test('refuses dates that X.509 cannot hold', () => {
+  test('rejects dates that X.509 cannot represent', () => {
     expect(() => validityFor({ expiry: '1h', now: new Date('9999-12-31T23:59:00Z') })).toThrow('9999');
     expect(() => validityFor({ expiry: '1h', now: new Date('1949-12-31T23:59:00Z') })).toThrow('1950');
     expect(() => validityFor({ expiry: '1h', now: new Date(Number.NaN) })).toThrow('not a valid date');

@@ -4,8 +4,8 @@ import { describe, expect, test } from 'vitest';
 import { readHost, toSubjectAltNames } from './hosts.js';
 import { formatIp, parseIp } from './ip-address.js';
 
-describe('hosts', () => {
-  test('are sorted into names, mail and IP addresses in the order given, repeats once', () => {
+describe('host parsing', () => {
+  test('groups hosts into DNS, email and IP SANs, keeping their order and removing duplicates', () => {
     const hosts = [
       '127.0.0.1',
       'b.example',
@@ -43,7 +43,7 @@ describe('hosts', () => {
     '1:2:3:4::5:6:7:8',
     '1:2:3:4:5:6:1.2.3.4::',
     '::ffff:999.1.1.1',
-  ])('refuse %s, which looks like an IP address and is none', (text) => {
+  ])('rejects the malformed IP address %s', (text) => {
     expect(readHost(text)).toMatchObject({
       kind: 'bad',
       message: expect.stringContaining('not a valid IP address'),
@@ -73,11 +73,11 @@ describe('hosts', () => {
     ['a@b@c', 'neither a DNS name'],
     ['@example.com', 'neither a DNS name'],
     ['x@10.0.0.1', 'not a valid email address'],
-  ])('refuse %j and say why', (text, why) => {
+  ])('rejects %j with a reason', (text, why) => {
     expect(readHost(text)).toMatchObject({ kind: 'bad', message: expect.stringContaining(why) });
   });
 
-  test('report every bad entry at once, with its index', () => {
+  test('reports all invalid entries at once, with their indexes', () => {
     expect(() => toSubjectAltNames(['ok.example', '999.1.1.1', 'a b'], [])).toThrow(
       expect.objectContaining({
         code: 'badHost',
@@ -87,7 +87,7 @@ describe('hosts', () => {
   });
 
   test.each(['nonsense', 'etcd-agent://c/a b', 'x:', 'http://é', 'http://[bad'])(
-    'refuse %j as a URI',
+    'rejects %j as a URI',
     (uri) => {
       expect(() => toSubjectAltNames([], [uri])).toThrow(/uris\[0\]/);
     },
@@ -95,7 +95,7 @@ describe('hosts', () => {
 });
 
 describe('IP addresses', () => {
-  test('are recognised exactly when Node recognises them, zones aside', () => {
+  test('without a zone are recognized exactly when Node recognizes them', () => {
     const nearIp = fc.oneof(
       fc.ipV4(),
       fc.ipV6(),
@@ -110,7 +110,7 @@ describe('IP addresses', () => {
     );
   });
 
-  test('come back the same from their canonical text, which is what URL prints', () => {
+  test('are formatted in the same canonical form as URL uses, and round-trip', () => {
     fc.assert(
       fc.property(
         fc.uint8Array({ minLength: 16, maxLength: 16 }),

@@ -8,7 +8,7 @@ import { file, openssl, useScratchDirectory } from './testdata/tools.js';
 
 useScratchDirectory();
 
-test("the runbook's three files make the same CA and the same certificate, field by field", async () => {
+test("the runbook's three files produce the same CA and certificate fields as with cfssl", async () => {
   const { made } = await compareWithCfssl({
     caCsr: fixture('etcd-root-ca-csr.json'),
     config: fixture('etcd-gencert.json'),
@@ -41,7 +41,7 @@ test("the runbook's three files make the same CA and the same certificate, field
   );
 }, 300_000);
 
-test('RSA 3072, an expiry beyond 2050: the same files make the same certificates', async () => {
+test('RSA 3072 with an expiry after 2050 produces the same certificate fields as with cfssl', async () => {
   await compareWithCfssl({
     caCsr: JSON.stringify({ key: { algo: 'rsa', size: 3072 }, CN: 'ca', ca: { expiry: '876000h' } }),
     csr: JSON.stringify({ key: { algo: 'rsa', size: 2048 }, CN: 'x', hosts: ['x.example'] }),

@@ -17,7 +17,7 @@ import { verifyChain } from './verify-chain.js';
 
 useScratchDirectory();
 
-describe('beside cfssl', () => {
+describe('interoperability with cfssl', () => {
   test.each<{ what: string; ca: object; csr: object; config: object; profile?: string }>([
     {
       what: 'ECDSA P-384 over P-256, several names, a CA with expiry and pathlen',
@@ -41,7 +41,7 @@ describe('beside cfssl', () => {
       config: { signing: { default: { usages: ['client auth', 'signing', 'server auth'], expiry: '1h' } } },
     },
     {
-      what: 'RSA 2048 over ECDSA, a profile with backdate, no hosts, a CA that allows none below it',
+      what: 'RSA 2048 over ECDSA, a profile with backdate, no hosts, a CA with path length 0',
       ca: { key: rsa2048, CN: 'ca', ca: { pathlenzero: true } },
       csr: { CN: 'x', names: [{ O: 'only' }] },
       config: {
@@ -67,7 +67,7 @@ describe('beside cfssl', () => {
         },
       },
     },
-  ])('the same files make the same certificates: $what', async ({ ca, csr, config, profile }) => {
+  ])('the same files produce the same certificate fields: $what', async ({ ca, csr, config, profile }) => {
     await compareWithCfssl({
       caCsr: JSON.stringify(ca),
       csr: JSON.stringify(csr),
@@ -76,7 +76,7 @@ describe('beside cfssl', () => {
     });
   });
 
-  test('each word for a key usage means the same bit', async () => {
+  test('each key usage name maps to the same extension value', async () => {
     const words = [
       'signing',
       'digital signature',
@@ -94,7 +94,7 @@ describe('beside cfssl', () => {
     }
   });
 
-  test('what cfssl prints as its default files is read', () => {
+  test('the output of cfssl print-defaults is parsed', () => {
     expect(readCsrJson(cfsslText('print-defaults', 'csr'), 'csr')).toMatchObject({
       hosts: ['example.net', 'www.example.net'],
     });
@@ -104,7 +104,7 @@ describe('beside cfssl', () => {
     ]);
   });
 
-  test('cfssl certinfo sees in our certificate what we put there', async () => {
+  test('cfssl certinfo reports the expected fields for our certificate', async () => {
     const authority = await sampleAuthority({ at: new Date() });
     const { certificate } = await sampleLeaf(authority, {
       now: new Date(),
@@ -163,30 +163,33 @@ describe('beside cfssl', () => {
     },
   );
 
-  test.each([rsa2048, p256])("we issue for cfssl's request and from cfssl's CA: $algo", async (key) => {
-    const { ca, leaf } = gencert({
-      caCsr: JSON.stringify({ CN: 'ca', key }),
-      config: fixture('etcd-gencert.json'),
-      csr: JSON.stringify({ CN: 'x', key, hosts: ['x.example'] }),
-    });
-    const { publicKey } = await readRequest(leaf.csr);
-    const authority = { certificate: ca.cert, key: ca.key };
-    const subject = { CN: 'node', names };
-    const common = {
-      hosts: ['10.0.0.1'],
-      uris: [],
-      usages: ['signing', 'server auth'] as const,
-      expiry: '1h',
-    };
-    const certificate = await issue({ authority, publicKey, subject, ...common, now: new Date() });
-    openssl('verify', '-x509_strict', '-CAfile', file('ca.pem', ca.cert), file('leaf.pem', certificate));
-  });
+  test.each([rsa2048, p256])(
+    'we issue a certificate for a request and a CA created by cfssl: $algo',
+    async (key) => {
+      const { ca, leaf } = gencert({
+        caCsr: JSON.stringify({ CN: 'ca', key }),
+        config: fixture('etcd-gencert.json'),
+        csr: JSON.stringify({ CN: 'x', key, hosts: ['x.example'] }),
+      });
+      const { publicKey } = await readRequest(leaf.csr);
+      const authority = { certificate: ca.cert, key: ca.key };
+      const subject = { CN: 'node', names };
+      const common = {
+        hosts: ['10.0.0.1'],
+        uris: [],
+        usages: ['signing', 'server auth'] as const,
+        expiry: '1h',
+      };
+      const certificate = await issue({ authority, publicKey, subject, ...common, now: new Date() });
+      openssl('verify', '-x509_strict', '-CAfile', file('ca.pem', ca.cert), file('leaf.pem', certificate));
+    },
+  );
 });
 
-describe('before openssl', () => {
+describe('interoperability with openssl', () => {
   const kinds: KeyRequest[] = [rsa2048, p256];
   test.each(kinds.flatMap((ca) => kinds.map((leaf) => ({ ca, leaf }))))(
-    'a $leaf.algo leaf of a $ca.algo CA verifies strictly, by purpose, by name and by address',
+    'a $leaf.algo leaf from a $ca.algo CA passes strict purpose, host name and IP checks',
     async ({ ca, leaf }) => {
       const authority = await sampleAuthority({ key: ca, at: new Date() });
       const { certificate, key } = await sampleLeaf(authority, {
@@ -205,7 +208,7 @@ describe('before openssl', () => {
     },
   );
 
-  test('a leaf of a new CA verifies by the former one, which has certified the new one', async () => {
+  test('a leaf from a new CA verifies against the previous CA through a cross-certificate', async () => {
     const [former, next] = await Promise.all([
       sampleAuthority({ at: new Date() }),
       sampleAuthority({ CN: 'next', at: new Date() }),
@@ -245,7 +248,7 @@ describe('before openssl', () => {
   test.each([
     ['RSA 2048', 'rsa:2048'],
     ['P-384 with SHA-512', 'ec -pkeyopt ec_paramgen_curve:P-384 -sha512'],
-  ])('its request is read: %s', async (_what, options) => {
+  ])('a request from openssl is accepted: %s', async (_what, options) => {
     openssl(...words(`req -new -newkey ${options} -nodes -keyout k.pem -out r.pem -subj /CN=x`));
     await expect(readRequest(readFile('r.pem'))).resolves.toMatchObject({
       publicKeySha256: expect.any(String),
@@ -260,16 +263,16 @@ describe('before openssl', () => {
     ['an RSA exponent of 3', 'public exponent 3', 'rsa:2048 -pkeyopt rsa_keygen_pubexp:3'],
     ['SHA-1', 'not ecdsa with SHA-2', 'ec -pkeyopt ec_paramgen_curve:P-256 -sha1'],
     [
-      'a curve spelt out',
+      'explicit curve parameters',
       'unsupported key encoding',
       'ec -pkeyopt ec_paramgen_curve:P-256 -pkeyopt ec_param_enc:explicit',
     ],
-  ])('its request with %s is refused', async (_what, why, options) => {
+  ])('a request from openssl with %s is rejected', async (_what, why, options) => {
     openssl(...words(`req -new -newkey ${options} -nodes -keyout k.pem -out r.pem -subj /CN=x`));
     await expect(readRequest(readFile('r.pem'))).rejects.toThrow(why);
   });
 
-  test('its request with a compressed point, which Go cannot read, is refused', async () => {
+  test('a request from openssl with a compressed EC point, which Go cannot parse, is rejected', async () => {
     openssl(...words('ecparam -name prime256v1 -genkey -noout -out plain.pem'));
     openssl(...words('ec -in plain.pem -conv_form compressed -out k.pem'));
     openssl(...words('req -new -key k.pem -out r.pem -subj /CN=x'));

@@ -10,7 +10,7 @@ import { names, now, p256, rsa2048, sampleAuthority, sampleLeaf } from './testda
 describe('a leaf certificate', () => {
   const kinds: KeyRequest[] = [rsa2048, p256];
   test.each(kinds.flatMap((ca) => kinds.map((leaf) => ({ ca, leaf }))))(
-    'of a $leaf.algo key under a $ca.algo CA is signed by it and says what was asked',
+    'for a $leaf.algo key is signed by its $ca.algo CA and has the requested fields',
     async ({ ca, leaf }) => {
       const authority = await sampleAuthority({ key: ca });
       const { certificate, key } = await sampleLeaf(authority, {
@@ -40,13 +40,13 @@ describe('a leaf certificate', () => {
     },
   );
 
-  test('has nothing from the request but its key', async () => {
+  test('takes only the public key from the certificate request', async () => {
     const { certificate } = await sampleLeaf(await sampleAuthority());
     expect(readCertificate(certificate)).toMatchObject({ subject: { CN: 'etcd' }, dns: ['localhost'] });
     expect(new crypto.X509Certificate(certificate).checkHost('evil.example')).toBeUndefined();
   });
 
-  test('asked for longer than its CA lives ends with its CA', async () => {
+  test('expires with its CA if a longer lifetime is requested', async () => {
     const authority = await sampleAuthority({ expiry: '100h' });
     const { certificate } = await sampleLeaf(authority, { expiry: '87600h' });
     expect(readCertificate(certificate).notAfter).toEqual(readCertificate(authority.certificate).notAfter);
@@ -56,7 +56,7 @@ describe('a leaf certificate', () => {
     ['in the last second of 2049', '2049-12-31T23:59:59Z', 0x17],
     ['in the first second of 2050', '2050-01-01T00:00:00Z', 0x18],
     ['in a hundred years', '2126-02-05T11:55:00Z', 0x18],
-  ])('that ends %s has its date in the form that RFC 5280 wants', async (_when, end, tag) => {
+  ])('that expires %s uses the date encoding that RFC 5280 requires', async (_when, end, tag) => {
     const seconds = (Date.parse(end) - Date.parse('2026-03-01T11:55:00Z')) / 1_000;
     const { certificate } = await sampleLeaf(await sampleAuthority({ expiry: '900000h' }), {
       expiry: `${seconds}s`,
@@ -80,7 +80,7 @@ describe('a leaf certificate', () => {
     expect(serials.size).toBe(40);
   });
 
-  test('is not issued by a CA that has expired, is not valid yet, or is no CA', async () => {
+  test('is not issued by a CA that is expired or not yet valid, or by a leaf', async () => {
     const authority = await sampleAuthority({ expiry: '100h' });
     const later = new Date('2026-04-01T00:00:00Z');
     await expect(sampleLeaf(authority, { now: later })).rejects.toMatchObject({ code: 'authorityUnusable' });
@@ -92,7 +92,7 @@ describe('a leaf certificate', () => {
     await expect(sampleLeaf(leaf)).rejects.toThrow('is not a CA certificate');
   });
 
-  test('is not issued when the CA key is that of another CA', async () => {
+  test('is not issued if the CA key does not match the CA certificate', async () => {
     const [one, other] = await Promise.all([sampleAuthority(), sampleAuthority()]);
     const mixed = { certificate: one.certificate, key: other.key };
     await expect(sampleLeaf(mixed)).rejects.toMatchObject({ code: 'keyMismatch' });
@@ -107,7 +107,7 @@ describe('a leaf certificate', () => {
     await expect(sampleLeaf({ ...authority, key: 'nothing' })).rejects.toMatchObject({ code: 'badKey' });
   });
 
-  test('is refused for bad hosts, subject, usages, expiry and keys, each by its own code', async () => {
+  test('is not issued for invalid hosts, subject, usages, expiry or key, each with a specific error', async () => {
     const authority = await sampleAuthority();
     const refused = async (change: Parameters<typeof sampleLeaf>[1], code: string) =>
       expect(sampleLeaf(authority, change)).rejects.toMatchObject({ name: 'PkiError', code });
@@ -127,7 +127,7 @@ describe('a leaf certificate', () => {
     await expect(issue({ ...leafInput, authority, publicKey: authority.key })).rejects.toThrow('PRIVATE KEY');
   });
 
-  test('comes back through node:crypto with exactly the names and subject asked for, whatever they are', async () => {
+  test('round-trips arbitrary subjects and SANs through node:crypto', async () => {
     const authority = await sampleAuthority();
     const publicKey = publicKeyOf(await generateKey(p256));
     const label = fc.stringMatching(/^[a-z0-9_]([a-z0-9-]{0,10}[a-z0-9])?$/);
@@ -166,7 +166,7 @@ describe('a leaf certificate', () => {
 });
 
 describe('a CA', () => {
-  test('can sign certificates and nothing else, and may limit the CAs below it', async () => {
+  test('has only signing usages and can have a path length limit', async () => {
     const authority = await createAuthority({
       subject: { CN: 'ca', names: [] },
       key: p256,
@@ -183,7 +183,7 @@ describe('a CA', () => {
     });
   });
 
-  test('is refused for a bad subject, key or path length', async () => {
+  test('is not created with an invalid subject, key or path length', async () => {
     const base = { subject: { CN: 'ca', names: [] }, key: p256, expiry: '1h', now };
     await expect(createAuthority({ ...base, subject: { CN: 'ca\u0007', names: [] } })).rejects.toThrow(
       'U+0007',

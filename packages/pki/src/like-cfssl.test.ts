@@ -9,7 +9,7 @@ const config = readConfigJson(
   'config',
 );
 
-test('files that let a leaf outlive its CA make such a leaf, as in cfssl, and the notes say so', async () => {
+test('a leaf can outlive its CA, as in cfssl, and the result has a warning', async () => {
   const caCsr = readCsrJson('{"CN":"ca","hosts":["10.0.0.1"]}', 'ca');
   const made = await likeCfssl({ caCsr, config, csr: readCsrJson('{"CN":"x"}', 'csr'), now });
   const end = (pem: string) => readCertificate(pem).notAfter.getTime();
@@ -21,7 +21,7 @@ test('files that let a leaf outlive its CA make such a leaf, as in cfssl, and th
   ]);
 });
 
-test('files with nothing odd in them make no notes', async () => {
+test('ordinary files produce no warnings', async () => {
   const caCsr = readCsrJson('{"CN":"ca","ca":{"expiry":"87600h"}}', 'ca');
   const made = await likeCfssl({
     caCsr,
@@ -32,7 +32,7 @@ test('files with nothing odd in them make no notes', async () => {
   expect(made.notes).toEqual([]);
 });
 
-test('an unknown signing profile is refused, with those that there are', async () => {
+test('an unknown signing profile is rejected with the list of available profiles', async () => {
   const csr = readCsrJson('{"CN":"x"}', 'csr');
   await expect(likeCfssl({ caCsr: csr, config, csr, now, profile: 'sever' })).rejects.toThrow(
     'there are: default',

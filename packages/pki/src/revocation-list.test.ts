@@ -7,7 +7,7 @@ import { file, openssl, useScratchDirectory } from './testdata/tools.js';
 
 useScratchDirectory();
 
-test.each([p256, rsa2048])('a CRL of a CA with key %j is what openssl takes for one', async (key) => {
+test.each([p256, rsa2048])('openssl accepts a CRL from a CA with key %j', async (key) => {
   const authority = await sampleAuthority({ key });
   const now = new Date();
   const serial = Buffer.from('7f00000000000000000000000000000000000001', 'hex');
@@ -23,7 +23,7 @@ test.each([p256, rsa2048])('a CRL of a CA with key %j is what openssl takes for 
   }
 });
 
-test('what is cut short, changed, or of another CA is none', async () => {
+test('a CRL that is truncated, modified or from another CA is rejected', async () => {
   const [authority, other] = await Promise.all([sampleAuthority(), sampleAuthority()]);
   const der = await createRevocationList(authority, [], new Date());
   const changed = Buffer.from(der);

@@ -7,12 +7,12 @@ const good = {
 };
 
 describe('a subject', () => {
-  test("of the runbook is good, and so are cfssl's empty parts", () => {
+  test('from the runbook is valid, and so are empty fields as cfssl allows them', () => {
     expect(subjectProblems(good)).toEqual([]);
     expect(subjectProblems({ CN: 'x', names: [{ C: '', O: '' }, {}] })).toEqual([]);
   });
 
-  test('is good in any script, and its length counts in characters', () => {
+  test('can use any script, and its length is counted in characters', () => {
     const names = [
       { ST: '北京', O: 'Müller GmbH' },
       { O: '北京某某科技有限公司' },
@@ -21,7 +21,7 @@ describe('a subject', () => {
     expect(subjectProblems({ CN: '😀'.repeat(64), names })).toEqual([]);
   });
 
-  test('with a character that cannot be seen is refused, and the message names the field and the character', () => {
+  test('with an invisible character is rejected with the field and the code point', () => {
     const subject = { CN: 'etcd', names: [{ ST: 'a\u200b' }, { O: '\u202egro' }] };
     expect(subjectProblems(subject)).toEqual([
       { path: 'names[0].ST', message: expect.stringContaining('U+200B') },
@@ -42,7 +42,7 @@ describe('a subject', () => {
     [{ CN: 'a'.repeat(65), names: [] }, 'CN', 'limit is 64'],
     [{ CN: 'a', names: [{ C: 'China' }] }, 'names[0].C', 'two-letter'],
     [{ CN: 'a', names: [{ OU: 'u'.repeat(65) }] }, 'names[0].OU', 'limit is 64'],
-  ])('%j is refused', (subject, path, why) => {
+  ])('%j is rejected', (subject, path, why) => {
     expect(subjectProblems(subject)).toEqual([{ path, message: expect.stringContaining(why) }]);
   });
 });

@@ -68,7 +68,7 @@ describe('a TLS 1.3 handshake', () => {
     { ca: p256, leaf: { algo: 'ecdsa', size: 384 } },
     { ca: p256, leaf: p256 },
   ])(
-    'succeeds both ways with $leaf.algo leaves of a $ca.algo CA, by address and by name',
+    'authenticates both sides with $leaf.algo leaves from a $ca.algo CA, by IP and host name',
     async ({ ca, leaf }) => {
       const { at, now } = justNow();
       const authority = await sampleAuthority({ key: ca, at });
@@ -85,7 +85,7 @@ describe('a TLS 1.3 handshake', () => {
     },
   );
 
-  test('fails when the server has an address that its certificate does not name', async () => {
+  test("fails if the server's address is not in its certificate", async () => {
     const { at, now } = justNow();
     const authority = await sampleAuthority({ at });
     const server = await sampleLeaf(authority, { now, hosts: ['10.0.0.1', 'etcd0.example'] });
@@ -95,7 +95,7 @@ describe('a TLS 1.3 handshake', () => {
     });
   });
 
-  test('fails when a client certificate is used as server, or one of a CA of the same name as client', async () => {
+  test('fails with a client-only server certificate, or a client from another CA with the same name', async () => {
     const { at, now } = justNow();
     const [authority, sameName] = await Promise.all([sampleAuthority({ at }), sampleAuthority({ at })]);
     const [good, clientOnly, forged] = await Promise.all([

@@ -22,7 +22,7 @@ const verdict = (
   });
 
 describe('verifyChain', () => {
-  test('accepts a leaf of this CA, in date and for this usage, and says what it is', async () => {
+  test('accepts a valid leaf from the trusted CA and returns the parsed certificate', async () => {
     const authority = await sampleAuthority();
     const { certificate } = await sampleLeaf(authority);
     expect(verdict(certificate, authority)).toMatchObject({
@@ -32,7 +32,7 @@ describe('verifyChain', () => {
     expect(verdict(certificate, authority, { usage: 'client auth' }).ok).toBe(true);
   });
 
-  test('knows to the second when a certificate begins and ends', async () => {
+  test('checks the validity period to the second', async () => {
     const authority = await sampleAuthority();
     const { certificate } = await sampleLeaf(authority, { expiry: '1h' });
     const at = (time: string) => {
@@ -48,7 +48,7 @@ describe('verifyChain', () => {
     });
   });
 
-  test('says so when it is the CA that has expired', async () => {
+  test('names the CA certificate if that is the one that expired', async () => {
     const authority = await sampleAuthority({ expiry: '10h' });
     const { certificate } = await sampleLeaf(authority);
     expect(verdict(certificate, authority, { at: '2026-03-02T12:00:00Z' })).toMatchObject({
@@ -57,7 +57,7 @@ describe('verifyChain', () => {
     });
   });
 
-  test('refuses a leaf of another CA, even of one with the same name', async () => {
+  test('rejects a leaf from another CA, even one with the same name', async () => {
     const [mine, sameName, other] = await Promise.all([
       sampleAuthority(),
       sampleAuthority(),
@@ -75,7 +75,7 @@ describe('verifyChain', () => {
     });
   });
 
-  test('refuses a leaf, or a CA, whose signature was touched', async () => {
+  test('rejects a leaf or a CA with a modified signature', async () => {
     const authority = await sampleAuthority();
     const { certificate } = await sampleLeaf(authority);
     const touched = { ...authority, certificate: touchSignature(authority.certificate) };
@@ -86,7 +86,7 @@ describe('verifyChain', () => {
     });
   });
 
-  test('refuses a leaf as authority, and a CA as leaf', async () => {
+  test('rejects a leaf used as a CA, and a CA used as a leaf', async () => {
     const authority = await sampleAuthority();
     const leaf = await sampleLeaf(authority);
     expect(verdict(leaf.certificate, { certificate: leaf.certificate, key: '' })).toMatchObject({
@@ -95,7 +95,7 @@ describe('verifyChain', () => {
     expect(verdict(authority.certificate, authority)).toMatchObject({ kind: 'usage' });
   });
 
-  test('refuses a certificate that is not for the usage asked', async () => {
+  test('rejects a certificate without the required usage', async () => {
     const authority = await sampleAuthority();
     const client = await sampleLeaf(authority, { usages: ['signing', 'client auth'] });
     expect(verdict(client.certificate, authority)).toMatchObject({
@@ -107,7 +107,7 @@ describe('verifyChain', () => {
     expect(verdict(noSigning.certificate, authority)).toMatchObject({ kind: 'usage' });
   });
 
-  test('answers "malformed" to whatever is not two certificates', async () => {
+  test('returns "malformed" if the leaf or the CA is not a valid certificate', async () => {
     const authority = await sampleAuthority();
     const { certificate, key } = await sampleLeaf(authority);
     for (const bad of [
@@ -128,7 +128,7 @@ describe('verifyChain', () => {
     expect(verdict(certificate + certificate, authority)).toMatchObject({ ok: false, kind: 'malformed' });
   });
 
-  test('refuses a certificate with a critical extension that nobody understands', () => {
+  test('rejects a certificate with an unknown critical extension', () => {
     const dir = mkdtempSync(join(tmpdir(), 'pki-'));
     try {
       const args =
@@ -148,8 +148,8 @@ describe('verifyChain', () => {
   });
 });
 
-describe('reading a certificate', () => {
-  test('tells whether a key belongs to it', async () => {
+describe('certificate inspection', () => {
+  test('checks whether a private key matches the certificate', async () => {
     const authority = await sampleAuthority();
     const [one, other] = await Promise.all([sampleLeaf(authority), sampleLeaf(authority)]);
     expect(keyMatches(one.certificate, one.key)).toBe(true);
@@ -157,21 +157,21 @@ describe('reading a certificate', () => {
     expect(() => keyMatches(one.certificate, 'x')).toThrow(expect.objectContaining({ code: 'badKey' }));
   });
 
-  test('gives the fingerprint of the certificate and not of its PEM text', async () => {
+  test('computes the fingerprint from the DER, not from the PEM text', async () => {
     const { certificate } = await sampleLeaf(await sampleAuthority());
     expect(certificateSha256(`# a comment\n${certificate}\n`)).toBe(certificateSha256(certificate));
     expect(certificateSha256(certificate)).toMatch(/^[0-9a-f]{64}$/);
     expect(readCertificate(certificate).fingerprint256).toBe(certificateSha256(certificate));
   });
 
-  test.each(['\0', '\n', '\xff'])('refuses one with a name that has the byte %j in it', async (byte) => {
+  test.each(['\0', '\n', '\xff'])('rejects a SAN that contains the byte %j', async (byte) => {
     const { certificate } = await sampleLeaf(await sampleAuthority(), { hosts: ['good-example.evil'] });
     const der = Buffer.from(certificate.replaceAll(/-----[^-]+-----|\s/g, ''), 'base64');
     der.write(byte, der.indexOf('-example.evil'), 'latin1');
     expect(() => readCertificate(encodePem('CERTIFICATE', der))).toThrow('not printable ASCII');
   });
 
-  test('keeps several values of one kind apart', async () => {
+  test('keeps multiple values of a subject attribute separate', async () => {
     const subject = { CN: 'x', names: [{ ...names[0], O: 'one, two' }, { O: 'three+four' }] };
     const { certificate } = await sampleLeaf(await sampleAuthority(), { subject });
     const organizations = readCertificate(certificate).subject.names.map((name) => name.O);
@@ -185,7 +185,7 @@ function touchSignature(pem: string): string {
   return encodePem('CERTIFICATE', der);
 }
 
-test('a CA that was renewed goes on vouching for what it has signed, and so does its former certificate', async () => {
+test('certificates issued before and after a CA renewal verify against either CA certificate', async () => {
   const former = await sampleAuthority();
   const renewed = await renewAuthority(former, '175200h', new Date('2035-01-01T00:00:00Z'));
   const { certificate: before } = await sampleLeaf(former, { expiry: '87600h' });
@@ -195,10 +195,10 @@ test('a CA that was renewed goes on vouching for what it has signed, and so does
   expect(readCertificate(renewed.certificate).notAfter.getUTCFullYear()).toBe(2054);
 });
 
-describe('with several CAs', () => {
+describe('verifyChain with several CAs', () => {
   const later = (ca: Authority) => renewAuthority(ca, '175200h', now);
 
-  test('a CA that the former one has certified is accepted by those who know either, and both', async () => {
+  test('accepts a cross-signed chain if the previous CA, the new CA or both are trusted', async () => {
     const former = await sampleAuthority();
     const next = await sampleAuthority({ CN: 'etcd-root-ca G2' });
     const { certificate } = await sampleLeaf(next);
@@ -222,7 +222,7 @@ describe('with several CAs', () => {
     ).toMatchObject({ kind: 'expired', message: expect.stringContaining('the certificate expired') });
   });
 
-  test('says so when the order is wrong, or the CA between is over or may have none below it', async () => {
+  test('reports a wrong chain order, an expired intermediate CA and a path length violation', async () => {
     const root = await sampleAuthority();
     const next = await sampleAuthority({ CN: 'between' });
     const { certificate } = await sampleLeaf(next, { expiry: '87600h' });

@@ -14,7 +14,7 @@ export interface RunbookDifference {
 const always: Readonly<Record<string, RunbookDifference>> = {
   ETCD_LISTEN_CLIENT_URLS: {
     how: 'otherValue',
-    why: 'the runbook also listens on http://localhost:2379, where any local user is root of the store; ours is TLS only',
+    why: 'the runbook also listens on http://localhost:2379, which gives any local user full access; ours is TLS only',
   },
   ETCD_INITIAL_CLUSTER_TOKEN: {
     how: 'otherValue',
@@ -22,14 +22,14 @@ const always: Readonly<Record<string, RunbookDifference>> = {
   },
   ETCD_AUTO_TLS: {
     how: 'onlyRunbook',
-    why: 'self-made certificates are for when none are given; beside explicit ones the setting means nothing',
+    why: 'auto-TLS has no effect if certificates are configured',
   },
   ETCD_PEER_AUTO_TLS: { how: 'onlyRunbook', why: 'as ETCD_AUTO_TLS, for the peer port' },
   ETCD_PEER_CERT_FILE: {
     how: 'otherValue',
     why: 'the runbook shares one certificate between both ports and all hosts; ours has its own for the peer port',
   },
-  ETCD_PEER_KEY_FILE: { how: 'otherValue', why: 'the key of the peer certificate, made on its own host' },
+  ETCD_PEER_KEY_FILE: { how: 'otherValue', why: 'the peer key is generated on its own host' },
   ETCD_PEER_TRUSTED_CA_FILE: {
     how: 'otherValue',
     why: "a separate CA for peers, so that an application's client certificate cannot act as a member",
@@ -41,7 +41,7 @@ const byMinor: Readonly<Record<string, Readonly<Record<string, RunbookDifference
   '3.4': {
     ETCD_PRE_VOTE: {
       how: 'onlyOurs',
-      why: 'a member that was cut off must not force an election when it returns',
+      why: 'a partitioned member must not force an election when it reconnects',
     },
     ETCD_LOGGER: { how: 'onlyOurs', why: 'structured logs; the default of 3.4 is a logger that 3.5 removed' },
   },
@@ -49,11 +49,11 @@ const byMinor: Readonly<Record<string, Readonly<Record<string, RunbookDifference
 
 const logOutputs: RunbookDifference = {
   how: 'onlyOurs',
-  why: 'logs go to stderr whoever starts etcd, so that the agent and the journal see the same',
+  why: 'logs go to stderr under any supervisor, so the agent and the journal get the same output',
 };
 const compactHashCheck: RunbookDifference = {
   how: 'onlyOurs',
-  why: 'members compare their data as they compact it, and raise an alarm where it differs',
+  why: 'members compare hashes during compaction and raise an alarm on a mismatch',
 };
 
 /** Returns how our etcd.conf differs from the manual setup runbook for a minor version such as "3.4", keyed by variable. */

@@ -13,7 +13,7 @@ function* inPieces(bytes: Uint8Array, size: number): Generator<Uint8Array> {
 }
 
 test.for([0, 1, chunk - 1, chunk, chunk + 1, 2 * chunk])(
-  'the age library and this module read the files of each other: %i bytes',
+  'files are interoperable with the age library: %i bytes',
   async (size) => {
     const plain = randomBytes(size);
     const decrypter = new Decrypter();

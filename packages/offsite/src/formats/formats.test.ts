@@ -73,7 +73,7 @@ describe('a recovery file', () => {
   };
   const text = formatRecoveryFile({ ...recovery, destination });
 
-  test('keeps its values, also after an editor has saved it on Windows', () => {
+  test('round-trips, even after an editor has saved it on Windows', () => {
     for (const saved of [text, `\uFEFF${text.replaceAll('\n', ' \r\n')}`])
       expect(parseRecoveryFile(saved, 'file')).toEqual({ ...recovery, destination });
     expect(parseRecoveryFile(formatRecoveryFile(recovery), 'file')).toEqual(recovery);
@@ -95,7 +95,7 @@ describe('a recovery file', () => {
     }
   });
 
-  test('cannot receive another line through a value', () => {
+  test('rejects a value that would inject another line', () => {
     expect(() => formatRecoveryFile({ ...recovery, cluster: 'a\n# passphrase: b' })).toThrow();
   });
 });

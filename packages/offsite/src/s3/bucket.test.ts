@@ -84,17 +84,20 @@ test('an error repeats neither secrets nor control characters from the server', 
 test.for([
   [200, 'badResponse'],
   [403, 'accessDenied'],
-] as const)('an endless response with the status %i is not read to its end', async ([status, kind]) => {
-  const { bucket } = await serve((_, response) => {
-    const write = () => response.write(Buffer.alloc(1 << 20));
-    response.writeHead(status).on('drain', write);
-    write();
-  });
-  await expect(bucket.list('')).rejects.toMatchObject({ kind });
-  await expect(bucket.get('key', 100)).rejects.toMatchObject({
-    kind: status === 200 ? 'damagedObject' : kind,
-  });
-});
+] as const)(
+  'an endless response with status %i fails instead of being read indefinitely',
+  async ([status, kind]) => {
+    const { bucket } = await serve((_, response) => {
+      const write = () => response.write(Buffer.alloc(1 << 20));
+      response.writeHead(status).on('drain', write);
+      write();
+    });
+    await expect(bucket.list('')).rejects.toMatchObject({ kind });
+    await expect(bucket.get('key', 100)).rejects.toMatchObject({
+      kind: status === 200 ? 'damagedObject' : kind,
+    });
+  },
+);
 
 test('a response that trickles in reaches the total time limit', async () => {
   const trickle: Handler = (_, response) => {
@@ -127,7 +130,7 @@ test('a download does not resume on an object that has been replaced', async () 
   await expect(buffer(bucket.download('key'))).rejects.toMatchObject({ kind: 'badResponse' });
 });
 
-test('only old and selected uploads are aborted, by the clock of the server', async () => {
+test("only selected uploads that are stale by the server's clock are aborted", async () => {
   const upload = (key: string, day: number) =>
     `<Upload><Key>${key}</Key><UploadId>id</UploadId><Initiated>2020-01-0${day}T00:00:00Z</Initiated></Upload>`;
   const uploads = [upload('old', 1), upload('foreign', 1), upload('new', 3)].join('');

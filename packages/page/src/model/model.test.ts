@@ -11,7 +11,7 @@ const healthy = samples.healthy.cluster!;
 describe('freshness', () => {
   const live = { ...samples.healthy, staleAfterMs: 10_000 };
 
-  test('the age is the age when sent plus the time since, whatever the date in the browser', () => {
+  test("data age is the age when sent plus the elapsed time, independent of the browser's date", () => {
     expect(freshnessOf(live, 'open', 9_000)).toEqual({ ageMs: 10_000, problem: undefined });
     expect(freshnessOf(live, 'open', 9_001).problem).toBeDefined();
   });
@@ -24,7 +24,7 @@ describe('freshness', () => {
   });
 });
 
-describe('the drawing', () => {
+describe('the network diagram', () => {
   test.each([
     ['up', 'up', 'up'],
     ['up', 'unknown', 'up'],

@@ -43,7 +43,7 @@ export function cfssl(...args: string[]): Record<string, unknown> {
 
 export function cfsslText(...args: string[]): string {
   if (!existsSync(cfsslPath)) {
-    throw new Error(`no cfssl at ${cfsslPath}; make it with: node scripts/setup.mjs --test`);
+    throw new Error(`cfssl not found at ${cfsslPath}; install it with: node scripts/setup.mjs --test`);
   }
   return execFileSync(cfsslPath, args, { cwd: dir, encoding: 'utf8', stdio: 'pipe' });
 }

@@ -15,7 +15,7 @@ const holder = `
   setInterval(() => undefined, 1000);
 `;
 
-test('a lock held by another process is refused with its pid, since when and what for', async () => {
+test("acquiring a lock held by another process fails with the holder's PID, time and purpose", async () => {
   const path = join(temporaryDirectory(), 'lock');
   const beforeMs = Date.now();
   const child = runChildProgram(holder, [path]);
@@ -27,7 +27,7 @@ test('a lock held by another process is refused with its pid, since when and wha
   expect((error as LockedError).since.getTime()).toBeLessThanOrEqual(Date.now());
 });
 
-test('looking tells who holds the lock and leaves nothing behind, so that a taker never fails for it', async () => {
+test('lockHolder reports the holder without creating files that could block an acquirer', async () => {
   const directory = temporaryDirectory();
   const path = join(directory, 'lock');
   expect(await lockHolder(join(directory, 'nowhere', 'lock'))).toBeUndefined();
@@ -44,7 +44,7 @@ test('looking tells who holds the lock and leaves nothing behind, so that a take
   expect(readdirSync(directory)).toEqual(['lock.1']);
 });
 
-test('looking at the lock of a killed process finds nobody; at a file that is not ours it says so', async () => {
+test('lockHolder reports no holder after a kill, and fails on an unrecognized lock file', async () => {
   const path = join(temporaryDirectory(), 'lock');
   const child = runChildProgram(holder, [path]);
   await child.line();
@@ -55,7 +55,7 @@ test('looking at the lock of a killed process finds nobody; at a file that is no
   await expect(lockHolder(path)).rejects.toMatchObject({ name: 'FileError', code: 'EBADMSG' });
 });
 
-test('the lock of a killed process is free at once, without anybody cleaning up', async () => {
+test('the lock of a killed process can be acquired immediately, without cleanup', async () => {
   const path = join(temporaryDirectory(), 'lock');
   const child = runChildProgram(holder, [path]);
   await child.line();
@@ -68,7 +68,7 @@ test('the lock of a killed process is free at once, without anybody cleaning up'
   await lock.release();
 });
 
-test('a released lock can be taken again; a late second release does not free the new holder', async () => {
+test('a released lock can be reacquired, and a repeated release does not affect the new holder', async () => {
   const directory = temporaryDirectory();
   const path = join(directory, 'lock');
   const first = await acquireLock(path, 'first');
@@ -80,11 +80,11 @@ test('a released lock can be taken again; a late second release does not free th
   expect(readdirSync(directory)).toHaveLength(1);
 });
 
-test('a lock from before a restart of the host, and one whose pid was reused, are stale', async () => {
+test('a lock from before a reboot or with a reused PID is stale', async () => {
   const directory = temporaryDirectory();
   const self = await processIdentity(process.pid);
   if (self.kind === 'gone') {
-    throw new Error('it should run');
+    throw new Error('expected the process to be running');
   }
   const { identity } = self;
   const stale = [
@@ -101,14 +101,14 @@ test('a lock from before a restart of the host, and one whose pid was reused, ar
   }
 });
 
-test('a lock file that is not ours is reported and left alone', async () => {
+test('an unrecognized lock file is reported and left unchanged', async () => {
   const path = join(temporaryDirectory(), 'lock');
   writeFileSync(`${path}.1`, 'precious');
   await expect(acquireLock(path, 'mine')).rejects.toMatchObject({ name: 'FileError', code: 'EBADMSG' });
   expect(readFileSync(`${path}.1`, 'utf8')).toBe('precious');
 });
 
-test('of many that find the same stale lock at once, exactly one gets it', async () => {
+test('exactly one of several concurrent callers acquires a stale lock', async () => {
   const directory = temporaryDirectory();
   const holder = { pid: 1, startTicks: 1, bootId: 'earlier' };
   const content = JSON.stringify({ holder, since: new Date().toISOString(), purpose: 'x', released: false });
@@ -124,7 +124,7 @@ test('of many that find the same stale lock at once, exactly one gets it', async
   }
 });
 
-test('of many processes that fight for the lock, some of them killed while they hold it, never two hold it', async () => {
+test('competing processes never hold the lock at the same time, even if holders are killed', async () => {
   const directory = temporaryDirectory();
   mkdirSync(join(directory, 'arena'));
   // Each holder claims the witness file. An existing claim by a live process means that two processes hold the lock.

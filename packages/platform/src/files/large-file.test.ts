@@ -5,8 +5,8 @@ import { describe, expect, it } from 'vitest';
 import { temporaryDirectory } from '../testing/scratch.js';
 import { appendAt, sha256OfFile, switchLink } from './large-file.js';
 
-describe('a file in pieces', () => {
-  it('grows by pieces that are for its end, and by no others', async () => {
+describe('appendAt', () => {
+  it('appends a chunk only if its offset is the end of the file', async () => {
     const path = join(temporaryDirectory(), 'part');
     expect(await appendAt(path, 0, Buffer.from('abc'))).toBe(3);
     expect(await appendAt(path, 0, Buffer.from('xyz'))).toBe(3);
@@ -16,7 +16,7 @@ describe('a file in pieces', () => {
     expect(await sha256OfFile(path)).toBe(createHash('sha256').update('abcdef').digest('hex'));
   });
 
-  it('is not written through a link', async () => {
+  it('does not write through a symlink', async () => {
     const directory = temporaryDirectory();
     symlinkSync(join(directory, 'elsewhere'), join(directory, 'part'));
     await expect(appendAt(join(directory, 'part'), 0, Buffer.from('x'))).rejects.toMatchObject({
@@ -26,8 +26,8 @@ describe('a file in pieces', () => {
   });
 });
 
-describe('the link to what is in use', () => {
-  it('is made, and changes over to something else', async () => {
+describe('switchLink', () => {
+  it('creates a symlink and switches it to another target', async () => {
     const path = join(temporaryDirectory(), 'current');
     await switchLink(path, '3.5.16');
     await switchLink(path, '3.5.30');
@@ -35,14 +35,14 @@ describe('the link to what is in use', () => {
     expect(readlinkSync(path)).toBe('3.5.30');
   });
 
-  it('is made although a run before was cut short half way', async () => {
+  it('succeeds after an interrupted attempt left a temporary link', async () => {
     const directory = temporaryDirectory();
     symlinkSync('x', join(directory, '.current.new'));
     await switchLink(join(directory, 'current'), '3.5.30');
     expect(readlinkSync(join(directory, 'current'))).toBe('3.5.30');
   });
 
-  it('never replaces a directory or a file of somebody else', async () => {
+  it('never replaces a directory or a regular file', async () => {
     const directory = temporaryDirectory();
     mkdirSync(join(directory, 'd'));
     writeFileSync(join(directory, 'f'), 'kept');

@@ -23,7 +23,7 @@ afterAll(removeTranspiledSources);
 
 const isRoot = process.getuid?.() === 0;
 
-test('a written file has its content and exactly its mode, whatever the umask', async () => {
+test('a written file has the given content and mode, regardless of the umask', async () => {
   const path = join(temporaryDirectory(), 'etcd.conf');
   const before = process.umask(0o077);
   await files.writeAtomic(path, 'one\n', { mode: 0o664 }).finally(() => process.umask(before));
@@ -34,7 +34,7 @@ test('a written file has its content and exactly its mode, whatever the umask', 
   expect(statSync(path).mode & 0o7777).toBe(0o600);
 });
 
-test.runIf(isRoot)('a written file and a made directory belong to the owner that was asked for', async () => {
+test.runIf(isRoot)('new files and directories get the requested owner', async () => {
   const directory = join(temporaryDirectory(), 'etc', 'etcd');
   const owner = { uid: 12_345, gid: 54_321 };
   await files.makeDirectory(directory, { mode: 0o750, owner });
@@ -48,7 +48,7 @@ test.runIf(isRoot)('a written file and a made directory belong to the owner that
   });
 });
 
-test('a private file is at no moment readable by others, under its own or a temporary name', async () => {
+test('a private file is never readable by others, even under its temporary name', async () => {
   const directory = temporaryDirectory();
   const seen = new Set<number>();
   let writing = true;
@@ -70,7 +70,7 @@ test('a private file is at no moment readable by others, under its own or a temp
   expect([...seen]).toEqual([0]);
 });
 
-test('a writer killed at any moment leaves the whole old or the whole new content', async () => {
+test('a writer killed at any moment leaves either the complete old or the complete new content', async () => {
   const path = join(temporaryDirectory(), 'member.json');
   for (let round = 0; round < 5; round += 1) {
     const writer = runChildProgram(
@@ -100,7 +100,7 @@ test('a failed write leaves no temporary file behind', async () => {
   expect(readdirSync(directory)).toEqual(['taken']);
 });
 
-test('what a killed writer left is removed by the next write; what may be in use or is not ours stays', async () => {
+test("a write removes a killed writer's old temporary file, but no recent, active or foreign one", async () => {
   const directory = temporaryDirectory();
   const deadPid = 4_194_304; // Above the kernel's maximum PID.
   const old = new Date(Date.now() - 3_600_000);
@@ -118,7 +118,7 @@ test('what a killed writer left is removed by the next write; what may be in use
   expect(readdirSync(directory).sort()).toEqual(['.a.backup.etcd-agent-tmp', alive, young, 'a'].sort());
 });
 
-test('a line appended after a torn one starts on a line of its own', async () => {
+test('a line appended after a torn write starts on a new line', async () => {
   const path = join(temporaryDirectory(), 'audit.jsonl');
   await files.appendDurable(path, '{"n":1}');
   writeFileSync(path, '{"n":', { flag: 'a' });
@@ -128,7 +128,7 @@ test('a line appended after a torn one starts on a line of its own', async () =>
   await expect(files.appendDurable(path, 'a\nb')).rejects.toMatchObject({ code: 'EINVAL' });
 });
 
-test('a move never overwrites, neither a file nor an empty directory', async () => {
+test('a move never overwrites a file or an empty directory', async () => {
   const directory = temporaryDirectory();
   const at = (name: string) => join(directory, name);
   writeFileSync(at('a'), 'a');
@@ -146,7 +146,7 @@ test('a move never overwrites, neither a file nor an empty directory', async () 
   expect(readFileSync(at('quarantine/wal'), 'utf8')).toBe('w');
 });
 
-test('moving a file onto itself is rejected and keeps the file, also through a symlinked directory', async () => {
+test('moving a file onto itself fails and keeps the file, even through a symlinked directory', async () => {
   const directory = temporaryDirectory();
   const file = join(directory, 'a');
   writeFileSync(file, 'a');
@@ -156,7 +156,7 @@ test('moving a file onto itself is rejected and keeps the file, also through a s
   expect(readFileSync(file, 'utf8')).toBe('a');
 });
 
-test('a file move cut in half by a crash is completed by repeating it', async () => {
+test('repeating a move that was interrupted by a crash completes it', async () => {
   const directory = temporaryDirectory();
   const { linkSync } = await import('node:fs');
   writeFileSync(join(directory, 'a'), 'a');
@@ -165,7 +165,7 @@ test('a file move cut in half by a crash is completed by repeating it', async ()
   expect(readdirSync(directory)).toEqual(['b']);
 });
 
-test('what is at a path is told apart: nothing, file, directory, link, dangling link, something else', async () => {
+test('stat distinguishes missing paths, files, symlinks, dangling symlinks and devices', async () => {
   const directory = temporaryDirectory();
   const at = (name: string) => join(directory, name);
   writeFileSync(at('file'), 'abc');
@@ -182,7 +182,7 @@ test('what is at a path is told apart: nothing, file, directory, link, dangling 
   expect(await files.exists(at('absent'))).toBe(false);
 });
 
-test('a path behind a closed directory is denied, not missing', async () => {
+test('a path in an inaccessible directory is reported as denied, not missing', async () => {
   const directory = temporaryDirectory();
   const closed = join(directory, 'closed');
   mkdirSync(closed);
@@ -200,7 +200,7 @@ test('a path behind a closed directory is denied, not missing', async () => {
   expect(await onlooker.line()).toBe('EACCES');
 });
 
-test('reading stops at its limit and says so; heads are cut; /proc files are read although they claim size 0', async () => {
+test('reads respect their size limit and work on /proc files, which report size 0', async () => {
   const path = join(temporaryDirectory(), 'big');
   writeFileSync(path, 'x'.repeat(100));
   await expect(files.readText(path, 99)).rejects.toMatchObject({ code: 'EFBIG', path });
@@ -213,7 +213,7 @@ test('reading stops at its limit and says so; heads are cut; /proc files are rea
   expect(error).toMatchObject({ missing: true, retryable: false, operation: 'read' });
 });
 
-test('making a directory makes its parents, and says whether it was new', async () => {
+test('makeDirectory creates parents and reports whether the directory is new', async () => {
   const path = join(temporaryDirectory(), 'a', 'b', 'c');
   expect(await files.makeDirectory(path, { mode: 0o750 })).toEqual({ created: true });
   expect(await files.makeDirectory(path, { mode: 0o700 })).toEqual({ created: false });
@@ -221,7 +221,7 @@ test('making a directory makes its parents, and says whether it was new', async 
   expect(await files.stat(join(path, '..'))).toMatchObject({ mode: 0o755 });
 });
 
-test('removing is for files only, and twice is fine', async () => {
+test('remove deletes only files and is idempotent', async () => {
   const directory = temporaryDirectory();
   writeFileSync(join(directory, 'permit'), '');
   await files.remove(join(directory, 'permit'));
@@ -231,7 +231,7 @@ test('removing is for files only, and twice is fine', async () => {
   expect(existsSync(directory)).toBe(true);
 });
 
-test('free space and sync latency are measured for a directory that does not exist yet, leaving nothing', async () => {
+test('free space and fsync latency are measured for a missing directory without leaving files', async () => {
   const directory = temporaryDirectory();
   const future = join(directory, 'not', 'yet');
   expect(await files.freeBytes(future)).toBeGreaterThan(0);
@@ -243,7 +243,7 @@ test('free space and sync latency are measured for a directory that does not exi
   expect(readdirSync(directory)).toEqual([]);
 });
 
-test('a part of a file is read from where it was asked for, and ends where the file ends', async () => {
+test('readRange reads from the given offset and stops at the end of the file', async () => {
   const path = join(temporaryDirectory(), 'wal');
   writeFileSync(path, '0123456789');
   const text = async (offset: number, bytes: number) =>
@@ -258,7 +258,7 @@ test('a part of a file is read from where it was asked for, and ends where the f
   });
 });
 
-test('the end of a file never holds more bytes than asked for, nor half a character, nor more than the file', async () => {
+test('readTail respects the byte limit and never splits a UTF-8 character', async () => {
   const path = join(temporaryDirectory(), 'etcd.log');
   writeFileSync(path, 'a line\nfür €5\n');
   expect(await files.readTail(path, 1_000)).toBe('a line\nfür €5\n');
@@ -269,7 +269,7 @@ test('the end of a file never holds more bytes than asked for, nor half a charac
   expect(Buffer.byteLength(await files.readTail(path, 50))).toBeLessThanOrEqual(50);
 });
 
-test('the bytes of a tree are those on the disk, links not followed', async () => {
+test('usedBytes counts allocated disk space and does not follow symlinks', async () => {
   const directory = temporaryDirectory();
   const tree = join(directory, 'tree');
   mkdirSync(join(tree, 'snap'), { recursive: true });
@@ -288,7 +288,7 @@ test('the bytes of a tree are those on the disk, links not followed', async () =
   expect(await files.usedBytes(join(tree, 'absent'))).toBe(0);
 });
 
-test('a removed tree is gone, and what its links point to is not', async () => {
+test('removeTree deletes a tree but not the targets of its symlinks', async () => {
   const directory = temporaryDirectory();
   const tree = join(directory, 'tree');
   mkdirSync(join(tree, 'member', 'wal'), { recursive: true });
@@ -309,7 +309,7 @@ test('a removed tree is gone, and what its links point to is not', async () => {
   expect(readdirSync(join(directory, 'kept'))).toEqual(['precious']);
 });
 
-test('no tree near the root, and none with a mount point in it, is removed', async () => {
+test('removeTree rejects the root, top-level directories, relative paths and mount points', async () => {
   for (const path of ['/', '/var', '/var/', '/var/..', '/var/lib/..', 'a/b', '']) {
     await expect(files.removeTree(path), path).rejects.toMatchObject({ name: 'FileError', code: 'EINVAL' });
   }

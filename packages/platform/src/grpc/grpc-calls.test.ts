@@ -44,7 +44,7 @@ function answering(bytes: Uint8Array, trailers: Record<string, string>) {
 
 const ok = { 'grpc-status': '0' };
 
-it('calls at once on one connection get each its own answer', async () => {
+it('concurrent calls share one connection and each gets its own response', async () => {
   const sessions = new Set<unknown>();
   const calls = connected(
     await serve((stream) => {
@@ -62,28 +62,28 @@ it('calls at once on one connection get each its own answer', async () => {
 
 it.each<[string, (stream: ServerHttp2Stream) => void, RegExp]>([
   [
-    'a refusal is told in the server’s words',
+    'an error status is reported with the server’s message',
     answering(Buffer.alloc(0), { 'grpc-status': '14', 'grpc-message': 'etcdserver: no%20leader' }),
     /^14 UNAVAILABLE: etcdserver: no leader/,
   ],
   [
-    'half a message is none',
+    'a truncated message is an error',
     answering(message(Buffer.alloc(99)).subarray(0, 50), ok),
     /^14 UNAVAILABLE: .*not a single/,
   ],
   [
-    'a message without a status is none',
+    'a response without a status is an error',
     answering(message(Buffer.alloc(9)), {}),
     /^14 UNAVAILABLE: .*cut off/,
   ],
   [
-    'more than any answer has is not collected',
+    'a response above the size limit is an error',
     answering(message(Buffer.alloc(5_000_000)), ok),
     /larger than 4194304 bytes/,
   ],
-  ['a lost connection is told', (stream) => stream.session!.destroy(), /^14 UNAVAILABLE/],
+  ['a lost connection is reported', (stream) => stream.session!.destroy(), /^14 UNAVAILABLE/],
   [
-    'no answer is told from no connection',
+    'a response timeout is distinguished from a connection timeout',
     () => {},
     /^4 DEADLINE_EXCEEDED: context deadline exceeded after 300 ms/,
   ],
@@ -93,7 +93,7 @@ it.each<[string, (stream: ServerHttp2Stream) => void, RegExp]>([
   await expect(calls.call('/a.B/C', new Uint8Array(0), deadlineMs)).rejects.toThrow(why);
 });
 
-it('nobody who listens is told, by a later call too', async () => {
+it('a refused connection is reported by every call', async () => {
   const server = createTcpServer().listen(0, '127.0.0.1');
   await new Promise((resolve) => server.once('listening', resolve));
   const { port } = server.address() as AddressInfo;
@@ -105,7 +105,7 @@ it('nobody who listens is told, by a later call too', async () => {
     );
 });
 
-it('a server that takes connections and says nothing was never reached', async () => {
+it('a server that never completes the TLS handshake causes a connection timeout', async () => {
   const server = createTcpServer().listen(0, '127.0.0.1');
   await new Promise((resolve) => server.once('listening', resolve));
   onTestFinished(() => void server.close());
@@ -115,7 +115,7 @@ it('a server that takes connections and says nothing was never reached', async (
   );
 });
 
-it('a server that refuses our certificate is told, by a later call too', async () => {
+it('a rejected client certificate is reported by every call', async () => {
   const cwd = temporaryDirectory();
   const subject = ['-subj', '/CN=a', '-addext', 'subjectAltName=IP:127.0.0.1'];
   const made = ['-x509', '-newkey', 'rsa:2048', '-nodes', '-keyout', 'key.pem', '-out', 'cert.pem'];

@@ -53,7 +53,7 @@ const several = [
 ];
 
 it.each([1_000, 16_384, 5_000_000])(
-  'messages that come %d bytes at a time are whole and in order',
+  'messages that arrive in chunks of %d bytes are reassembled in order',
   async (step) => {
     const endpoint = await serve(
       answering(Buffer.concat(several.map(message)), { 'grpc-status': '0' }, step),
@@ -66,7 +66,7 @@ it.each([1_000, 16_384, 5_000_000])(
 
 it.each<[string, (stream: ServerHttp2Stream) => void, RegExp]>([
   [
-    'a refusal is told in the server’s words',
+    'an error status is reported with the server’s message',
     answering(
       message(Buffer.from('a')),
       { 'grpc-status': '7', 'grpc-message': 'etcdserver: permission%20denied' },
@@ -75,17 +75,17 @@ it.each<[string, (stream: ServerHttp2Stream) => void, RegExp]>([
     /^7 PERMISSION_DENIED: etcdserver: permission denied/,
   ],
   [
-    'an end within a message is none',
+    'a stream that ends in the middle of a message is an error',
     answering(message(several[2]!).subarray(0, 500), { 'grpc-status': '0' }, 9),
     /^14 UNAVAILABLE: .*in the middle of a message/,
   ],
   [
-    'an end without a status is none',
+    'a stream that ends without a status is an error',
     answering(message(several[2]!), {}, 9_999),
     /^14 UNAVAILABLE: .*cut off/,
   ],
   [
-    'a connection that is lost is told',
+    'a lost connection is reported',
     (stream) => {
       stream.respond({ ':status': 200 });
       stream.write(message(several[2]!).subarray(0, 500), () => stream.session!.destroy());
@@ -93,7 +93,7 @@ it.each<[string, (stream: ServerHttp2Stream) => void, RegExp]>([
     /^14 UNAVAILABLE/,
   ],
   [
-    'what is no message is told',
+    'a response that is not gRPC is an error',
     answering(Buffer.from('<!DOCTYPE html>'), { 'grpc-status': '0' }, 99),
     /^2 UNKNOWN/,
   ],
@@ -101,13 +101,13 @@ it.each<[string, (stream: ServerHttp2Stream) => void, RegExp]>([
   await expect(read(await serve(answer))).rejects.toThrow(why);
 });
 
-it('nobody who listens is told', async () => {
+it('a refused connection is reported', async () => {
   const endpoint = await serve(() => {});
   server!.close();
   await expect(read(endpoint)).rejects.toThrow(/^14 UNAVAILABLE: .*ECONNREFUSED/);
 });
 
-it('ends when it is aborted while nothing comes', async () => {
+it('aborting an idle stream fails the read', async () => {
   const abort = new AbortController();
   const reading = read(await serve((stream) => stream.respond({ ':status': 200 })), abort.signal);
   setTimeout(() => abort.abort(), 100);

@@ -17,19 +17,19 @@ function procWith(threads: Readonly<Record<string, readonly [stat: string, child
   return proc;
 }
 
-test('a thread or a program of ours that no signal ends is found', () => {
+test('finds a thread or child process in uninterruptible sleep', () => {
   const calm = { '7/7': ['(node) S', '8 '], '7/9': ['(libuv-worker) S'], '8/8': ['(etcd) R', ''] } as const;
   expect(waitingForDisk(7, procWith(calm))).toBeUndefined();
   expect(waitingForDisk(7, procWith({ ...calm, '7/9': ['(libuv-worker) D'] }))).toBe('libuv-worker');
   expect(waitingForDisk(7, procWith({ ...calm, '8/8': ['(etcd) D', ''] }))).toBe('etcd');
 });
 
-test('a name that looks like a state is not one', () => {
+test('a process name that looks like a state is not parsed as the state', () => {
   expect(uninterruptible('7 (x) D ) S 1 1')).toBeUndefined();
   expect(uninterruptible('7 (x) S ) D 1 1')).toBe('x) S ');
   expect(uninterruptible('')).toBeUndefined();
 });
 
-test('this process does not wait, and one that is not there neither', () => {
+test('a nonexistent process is not reported as waiting for the disk', () => {
   expect(waitingForDisk(2 ** 30)).toBeUndefined();
 });

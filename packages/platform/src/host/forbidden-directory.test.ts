@@ -8,7 +8,7 @@ import { firstForbiddenDirectory } from './forbidden-directory.js';
 const nobody = { name: 'nobody', owner: { uid: 65_534, gid: 65_534 }, by: 'process' } as const;
 
 test.runIf(process.getuid?.() === 0)(
-  'the first directory that an account may not enter is named, whoever else may',
+  'reports the first directory in a path that the given account cannot enter',
   async () => {
     const top = temporaryDirectory();
     const closed = join(top, 'var lib', 'etcd');

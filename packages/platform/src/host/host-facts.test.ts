@@ -16,11 +16,11 @@ it.each([
   ["# testing has no number\nNAME='Debian GNU/Linux'\nVERSION_CODENAME=forky\n", 'Debian GNU/Linux', 'forky'],
   ['NAME=Gentoo\n', 'Gentoo', 'unknown'],
   ['', 'unknown', 'unknown'],
-])('%j is %s %s', (text, distro, release) => {
+])('os-release %j is parsed as %s %s', (text, distro, release) => {
   expect(parseOsRelease(text)).toEqual({ distro, release });
 });
 
-it('this host is known: its own release, and memory that is more than this process has', async () => {
+it('reports the OS, memory size and boot ID of this host', async () => {
   const { os, memoryBytes, bootId } = await hostFacts();
   expect(os).toMatchObject({
     platform: 'linux',
@@ -32,7 +32,7 @@ it('this host is known: its own release, and memory that is more than this proce
   expect(bootId).toMatch(/^[0-9a-f-]{36}$/);
 });
 
-it('of its memory some is available, and what is swapped out is counted', async () => {
+it('reports available memory and swap usage', async () => {
   const { totalBytes, availableBytes, swapUsedBytes } = await memoryFacts();
   expect(availableBytes).toBeGreaterThan(0);
   expect(availableBytes).toBeLessThan(totalBytes);

@@ -22,9 +22,12 @@ it('uses systeminformation for a disk of a host whose mounts are all local', () 
   expect(deviceForFsSize(server, '/run/etcd')).toBeUndefined();
 });
 
-it.each(['nfs4', 'cifs', 'fuse.sshfs', 'autofs', 'zfs'])('never lets it visit a mount of type %s', (type) => {
-  expect(deviceForFsSize([...server, mount('/mnt', type)], '/var/lib/etcd')).toBeUndefined();
-});
+it.each(['nfs4', 'cifs', 'fuse.sshfs', 'autofs', 'zfs'])(
+  'does not use systeminformation if the host has a mount of type %s',
+  (type) => {
+    expect(deviceForFsSize([...server, mount('/mnt', type)], '/var/lib/etcd')).toBeUndefined();
+  },
+);
 
 it.each([import.meta.dirname, '/dev'])(
   'measures a directory in %s that does not exist yet',

@@ -11,7 +11,7 @@ import { processIdentity } from './processes.js';
 import { describeResult, runProgram } from './run-program.js';
 import { probeListen } from './tcp-ports.js';
 
-test('a program ends as a value: its exit code, its signal, its absence', async () => {
+test('runProgram returns an exit code, a signal or a start failure instead of throwing', async () => {
   const options = { timeoutMs: 60_000 };
   expect(await runProgram('/bin/sh', ['-c', 'echo out; echo err >&2; exit 3'], options)).toEqual({
     kind: 'exited',
@@ -29,7 +29,7 @@ test('a program ends as a value: its exit code, its signal, its absence', async 
   });
 });
 
-test('a program gets a plain environment, nothing of ours', async () => {
+test("a program runs with LC_ALL=C and does not inherit the agent's environment", async () => {
   process.env.AGENT_SECRET = 'hunter2';
   const result = await runProgram('env', [], { timeoutMs: 60_000 });
   delete process.env.AGENT_SECRET;
@@ -37,7 +37,7 @@ test('a program gets a plain environment, nothing of ours', async () => {
   expect(result.stdout).not.toContain('hunter2');
 });
 
-test('a program that hangs is ended at its deadline with what it started', async () => {
+test('a hanging program and its children are killed at the timeout', async () => {
   // The sleep outlasts the test timeout, so only a kill lets the test pass.
   const script = 'sleep 900 & echo $!; wait';
   const result = await runProgram('/bin/sh', ['-c', script], { timeoutMs: 300 });
@@ -46,13 +46,13 @@ test('a program that hangs is ended at its deadline with what it started', async
   expect(describeResult('sleep', result)).toContain('did not finish within 300 ms');
 });
 
-test('a program that floods is ended at its limit', async () => {
+test('a program is killed if it exceeds the output limit', async () => {
   const result = await runProgram('/bin/cat', ['/dev/zero'], { timeoutMs: 20_000, maxBytes: 100_000 });
   expect(result.kind).toBe('tooMuchOutput');
   expect(result.stdout.length).toBeLessThanOrEqual(100_000);
 });
 
-test('a port is free, in use, or on an address that is not ours', async () => {
+test('probeListen distinguishes a free port, a port in use and a non-local address', async () => {
   const server = createServer().listen({ host: '127.0.0.1', port: 0 });
   onTestFinished(() => void server.close());
   await once(server, 'listening');
@@ -71,7 +71,7 @@ test('a port is free, in use, or on an address that is not ours', async () => {
   expect(await probeListen('127.0.0.1', port)).toEqual({ kind: 'free' });
 });
 
-test('accounts are found by name; an unknown or odd name is missing', async () => {
+test('accounts and groups are looked up by name, and unknown or invalid names are missing', async () => {
   expect(await lookupAccount('root')).toEqual({ kind: 'account', uid: 0, gid: 0, home: '/root' });
   expect(await lookupGroup('root')).toEqual({ kind: 'group', gid: 0 });
   for (const name of ['no-such-user-here', '', '--help', 'root:x', '../etc/passwd']) {
@@ -80,7 +80,7 @@ test('accounts are found by name; an unknown or odd name is missing', async () =
   }
 });
 
-test('the facts of this host are read once and agree with Node', async () => {
+test('host facts are cached and match the values from Node', async () => {
   const facts = await hostFacts();
   expect(facts).toMatchObject({ memoryBytes: totalmem(), os: { platform: 'linux', arch: process.arch } });
   expect(facts.bootId).toMatch(/^[0-9a-f-]{36}$/);
@@ -94,7 +94,7 @@ test('the facts of this host are read once and agree with Node', async () => {
   });
 });
 
-test('a sleep can be cut short and then gives the reason', async () => {
+test('an aborted sleep rejects with the abort reason', async () => {
   const controller = new AbortController();
   const reason = new Error('shutting down');
   const slept = systemClock.sleep(60_000, controller.signal);

@@ -17,7 +17,7 @@ const mountInfo = `24 1 254:1 / / rw,relatime shared:1 - ext4 /dev/vda1 rw,error
 a broken line
 `;
 
-test('mountinfo is read with bind mounts, overlays, optional fields and octal escapes', () => {
+test('mountinfo is parsed with bind mounts, overlays, optional fields and octal escapes', () => {
   expect(parseMountInfo(mountInfo)).toEqual([
     { device: '254:1', mountPoint: '/', fileSystemType: 'ext4', source: '/dev/vda1' },
     { device: '0:22', mountPoint: '/proc', fileSystemType: 'proc', source: 'proc' },
@@ -46,11 +46,11 @@ test.each([
   ['/var/lib/containers/merged/etc', 'overlay'],
   // This tmpfs is mounted over the xfs, and the topmost mount wins.
   ['/var/lib/etcd/member', 'tmpfs'],
-])('%s lies on the %s', (path, type) => {
+])('%s is on a file system of type %s', (path, type) => {
   expect(mountAt(parseMountInfo(mountInfo), path)?.fileSystemType).toBe(type);
 });
 
-test('a directory holds itself and what is below it, not what merely begins alike', () => {
+test('isWithin matches a directory and its descendants, but not a name with the same prefix', () => {
   expect(
     [
       ['/a', '/a'],
@@ -62,7 +62,7 @@ test('a directory holds itself and what is below it, not what merely begins alik
   ).toEqual([true, true, false, false, true]);
 });
 
-test('a block device is known by its UUID, through whichever link names it', async () => {
+test("a block device's UUID is found through any symlink to the device", async () => {
   const directory = temporaryDirectory();
   const at = (name: string) => join(directory, name);
   for (const name of ['dm-0', 'sda1']) writeFileSync(at(name), '');
@@ -79,7 +79,7 @@ test('a block device is known by its UUID, through whichever link names it', asy
   expect(await deviceUuid({ ...mount, source: at('sda1') }, at('absent'))).toBeUndefined();
 });
 
-test('a path that is not there yet is on the file system of its nearest parent, links followed', async () => {
+test('a missing path is on the file system of its nearest existing parent, following symlinks', async () => {
   const directory = temporaryDirectory();
   const here = await fileSystemOf(directory);
   expect(here.id.startsWith(`${here.mountPoint} `)).toBe(true);
@@ -92,7 +92,7 @@ test('a path that is not there yet is on the file system of its nearest parent, 
   expect((await readMounts()).map(({ mountPoint }) => mountPoint)).toContain(here.mountPoint);
 });
 
-test('how long tasks waited for disks is a percentage, or unknown', async () => {
+test('I/O pressure is reported as a percentage or as unknown', async () => {
   const text =
     'some avg10=12.50 avg60=0.14 avg300=0.07 total=1183524\nfull avg10=99.00 avg60=0 avg300=0 total=9\n';
   expect(parseIoPressure(text)).toEqual({ kind: 'known', someAvg10: 12.5 });

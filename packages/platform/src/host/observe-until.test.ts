@@ -13,7 +13,7 @@ function fakeClock(): Clock {
   };
 }
 
-it('returns the first observation that suffices', async () => {
+it('returns the first observation that satisfies the condition', async () => {
   const clock = fakeClock();
   let observations = 0;
   const third = await observeUntil(
@@ -24,7 +24,7 @@ it('returns the first observation that suffices', async () => {
   expect([third, clock.monotonicMs()]).toEqual([3, 1_200]);
 });
 
-it('returns the last observation once the time is over, and observes once where it was over before', async () => {
+it('returns the last observation at the deadline, and observes once if it has already passed', async () => {
   const clock = fakeClock();
   let observations = 0;
   const observe = async () => (observations += 1);

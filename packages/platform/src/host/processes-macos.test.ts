@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { startSeconds } from './processes-macos.js';
 
 // This also runs on Linux, where `ps` has the same columns.
-it('tells when a process was started, and that another is gone', async () => {
+it('returns the start time of a running process and undefined for a nonexistent one', async () => {
   const beforeS = Date.now() / 1_000;
   const child = spawn('sleep', ['600']);
   const afterS = Date.now() / 1_000;

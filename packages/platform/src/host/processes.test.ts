@@ -16,12 +16,12 @@ function sleeper() {
 async function identityOf(pid: number | undefined) {
   const found = await processIdentity(pid ?? 0);
   if (found.kind !== 'running') {
-    throw new Error('it should run');
+    throw new Error('expected the process to be running');
   }
   return found.identity;
 }
 
-test('a process keeps its identity while it runs and is gone afterwards', async () => {
+test('a process keeps its identity while it runs and is reported as gone after it exits', async () => {
   const child = sleeper();
   const identity = await identityOf(child.pid);
   expect(await identityOf(child.pid)).toEqual(identity);
@@ -33,7 +33,7 @@ test('a process keeps its identity while it runs and is gone afterwards', async 
   expect(await signalProcess(identity, 'SIGTERM')).toBe('gone');
 });
 
-test('a process that got the pid of an earlier one is not signalled', async () => {
+test('a process that reuses the PID of an earlier one is not signalled', async () => {
   const child = sleeper();
   const identity = await identityOf(child.pid);
   expect(await signalProcess({ ...identity, startTicks: identity.startTicks - 1 }, 'SIGKILL')).toBe('gone');
@@ -53,7 +53,7 @@ test('a zombie counts as gone', async () => {
   expect(() => process.kill(pid, 0)).not.toThrow();
 });
 
-test('a process name cannot forge the fields behind it', () => {
+test('a process name cannot spoof the later fields of /proc/PID/stat', () => {
   const name = fc.string({ unit: fc.constantFrom('a', ' ', '(', ')', 'Z', '1'), maxLength: 15 });
   fc.assert(
     fc.property(name, fc.nat(), fc.nat(), (comm, sessionId, startTicks) => {

@@ -25,10 +25,10 @@ test.each([
   ['/data/etcd', undefined],
   // The file system itself is read-only, so relaxing the sandbox would not help.
   ['/boot/rescue/etcd', undefined],
-])('%s: %j', (path, closed) => {
+])('the sandbox restriction on %s is %j', (path, closed) => {
   expect(findSandboxRestriction(mounts, path)).toEqual(closed);
 });
 
-test('outside a sandbox nothing is closed', async () => {
+test('no restriction is reported outside a sandbox', async () => {
   expect(await sandboxRestrictionOn('/var/lib/no-such-directory/etcd')).toBeUndefined();
 });

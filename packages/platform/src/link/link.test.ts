@@ -48,7 +48,7 @@ afterEach(async () => {
 });
 
 describe('a link', () => {
-  it('carries frames both ways and gives both ends the same exported key', async () => {
+  it('carries frames in both directions and exports the same TLS key on both sides', async () => {
     const { arrived } = await serve();
     const channel = await dialLink(options());
     const remote = await arrived;
@@ -63,14 +63,14 @@ describe('a link', () => {
     channel.close(1000, '');
   });
 
-  it('gives two connections different exported keys, so that a relay is seen', async () => {
+  it('exports a different TLS key for each connection, which makes a relay detectable', async () => {
     await serve();
     const first = await dialLink(options());
     const second = await dialLink(options());
     expect(first.exportKey('EXPORTER-test', 32)).not.toEqual(second.exportKey('EXPORTER-test', 32));
   });
 
-  it('stays open while pings are answered and ends when the listener goes', async () => {
+  it('stays open while pings are answered and closes when the listener shuts down', async () => {
     const { arrived } = await serve();
     const channel = await dialLink(options());
     await arrived;
@@ -80,7 +80,7 @@ describe('a link', () => {
     expect(await closed).toBe(1006);
   });
 
-  it('does not admit a caller whose handshake finishes after the listener has closed', async () => {
+  it('rejects a client whose handshake finishes after the listener has closed', async () => {
     await serve();
     const { port, subprotocol } = options();
     const socket = connectTcp(port, '127.0.0.1');
@@ -98,7 +98,7 @@ describe('a link', () => {
     await closed;
   });
 
-  it('ends a connection whose frame is too large, at the listener', async () => {
+  it('is closed by the listener if a frame is too large', async () => {
     const { arrived } = await serve();
     const channel = await dialLink(options());
     await arrived;
@@ -136,13 +136,13 @@ describe.each([
   });
 });
 
-describe('a dial says where it ended', () => {
-  it('connect: nobody listens', async () => {
+describe('a failed dial reports its stage', () => {
+  it('connect: nothing is listening', async () => {
     const error = await failure(dialLink({ ...options(), port: 1 }));
     expect(error).toMatchObject({ stage: 'connect', code: 'ECONNREFUSED' });
   });
 
-  it('tls: the listener has a certificate of another CA', async () => {
+  it("tls: the listener's certificate is from another CA", async () => {
     await serve();
     const error = await failure(
       dialLink({ ...options(), trust: { kind: 'ca', ca: other.certificate, accept: () => undefined } }),
@@ -150,7 +150,7 @@ describe('a dial says where it ended', () => {
     expect(error.stage).toBe('tls');
   });
 
-  it('identity: the certificate is genuine but somebody else', async () => {
+  it('identity: the certificate is valid but belongs to another node', async () => {
     await serve();
     const trust = { kind: 'ca', ca: ca.certificate, accept: () => 'this is etcd9' } as const;
     expect(await failure(dialLink({ ...options(), trust }))).toMatchObject({
@@ -159,19 +159,19 @@ describe('a dial says where it ended', () => {
     });
   });
 
-  it('refused: the listener does not verify the client and says so', async () => {
+  it('refused: the listener does not trust the client certificate', async () => {
     await serve();
     const error = await failure(dialLink({ ...options(), certificate: other.certificate, key: other.key }));
     expect(error).toMatchObject({ stage: 'refused', status: 401 });
   });
 
-  it('refused: another subprotocol', async () => {
+  it('refused: the subprotocol does not match', async () => {
     await serve();
     const error = await failure(dialLink({ ...options(), subprotocol: 'etcd-agent.link.v0' }));
     expect(error).toMatchObject({ stage: 'refused', status: 401 });
   });
 
-  it('stalled: the port accepts and then says nothing', async () => {
+  it('stalled: the server accepts the connection but never responds', async () => {
     const { createServer } = await import('node:net');
     const silent = createServer(() => {}).listen(0, '127.0.0.1');
     await new Promise((resolve) => silent.once('listening', resolve));
@@ -189,7 +189,7 @@ describe('a dial says where it ended', () => {
   });
 });
 
-it('a listener on :: is reached by IPv6 and by IPv4, and names an IPv4 caller as such', async () => {
+it('a listener on :: accepts IPv6 and IPv4, and reports an IPv4 client by its IPv4 address', async () => {
   for (const host of ['::1', '127.0.0.1']) {
     const { arrived } = await serve(limits, '::');
     await dialLink({ ...options(), host });
@@ -198,7 +198,7 @@ it('a listener on :: is reached by IPv6 and by IPv4, and names an IPv4 caller as
   }
 });
 
-it('a listener that takes a new identity shows it to the next caller', async () => {
+it('a listener presents a replaced certificate to the next client', async () => {
   await serve();
   const renewed = signed('server2', 'ca');
   running!.replaceIdentity({ ...renewed, trustedCa: ca.certificate });
