@@ -50,9 +50,9 @@ function build(checkout, out, { umask, env }) {
     .sort();
 }
 
-describe('built twice', { timeout: 180_000 }, () => {
+describe('built packages', { timeout: 180_000 }, () => {
   let names = [];
-  test('in another directory without git, by another user’s settings, all four are the same bytes', ({
+  test('are byte-identical if rebuilt in another directory without git and with other user settings', ({
     skip,
   }) => {
     skip(unable !== undefined, String(unable));
@@ -72,7 +72,7 @@ describe('built twice', { timeout: 180_000 }, () => {
     }
   });
 
-  test('the coordinator’s packages contain the page and the license of Preact', async ({ skip }) => {
+  test('for the coordinator contain the web page and the Preact license', async ({ skip }) => {
     skip(unable !== undefined, String(unable));
     const [rpm, deb] = names.slice(2).map((name) => join(work, 'here', name));
     const unpacked = join(work, 'unpacked');
@@ -92,7 +92,7 @@ describe('built twice', { timeout: 180_000 }, () => {
     await expectServedPage(launcher);
   });
 
-  test('what the linters find is waived with its reason', async ({ skip }) => {
+  test('have no linter findings other than waived ones', async ({ skip }) => {
     skip(unable !== undefined, String(unable));
     const findings = await Promise.all(names.map((name) => lint(join(work, 'here', name))));
     // Waivers for the runtime and its licence, which are not there.
@@ -144,8 +144,8 @@ test('arm64 packages declare their architecture, and a signed .rpm verifies only
   expect(checksig()).toMatchObject({ status: 0, stdout: expect.stringContaining('signatures OK') });
 });
 
-describe('a package that is not in order', { timeout: 120_000 }, () => {
-  test('is found by lintian', async ({ skip }) => {
+describe('a malformed package', { timeout: 120_000 }, () => {
+  test('is flagged by lintian', async ({ skip }) => {
     skip(unable !== undefined, String(unable));
     const tree = join(work, 'bad');
     mkdirSync(join(tree, 'DEBIAN'), { recursive: true });
@@ -161,7 +161,7 @@ describe('a package that is not in order', { timeout: 120_000 }, () => {
     expect((await lint(file)).join('\n')).toMatch(/E: bad: no-copyright-file/);
   });
 
-  test('is found by rpmlint', async ({ skip }) => {
+  test('is flagged by rpmlint', async ({ skip }) => {
     skip(unable !== undefined, String(unable));
     const spec = join(work, 'bad.spec');
     writeFileSync(

@@ -8,7 +8,7 @@ import { compiledFiles } from './compiled.mjs';
 
 const source = Buffer.from(`console.log(process.argv[2], new Error('').stack.split('\\n')[1].trim());`);
 
-test('a package runs its program with the code it brings, which is the same in each build', async () => {
+test('compiled code is reproducible, and the packaged program runs with it', async () => {
   const files = await compiledFiles({ 'main.cjs': source }, process.execPath);
   expect(files.map(({ path }) => path)).toEqual([
     'bundle/start.cjs',
@@ -45,7 +45,7 @@ test('a bundle runs with its own compiled code, and never with that of another v
   }
 });
 
-test('where its Node cannot run, a package is made without', async () => {
+test('no compiled code is packaged if the target Node.js cannot run', async () => {
   expect(await compiledFiles({ 'main.cjs': source }, '/nonexistent/node')).toEqual([]);
 });
 

@@ -34,8 +34,8 @@ function library(name, files) {
   return folder;
 }
 
-describe('licences', () => {
-  test('a library without a licence text cannot be packaged, and is named', () => {
+describe('licenses', () => {
+  test('a library without a license text fails packaging and is named in the error', () => {
     const folders = [
       library('good', { 'LICENSE.md': 'may be used' }),
       library('bad', { 'README.md': 'MIT' }),
@@ -45,7 +45,7 @@ describe('licences', () => {
     );
   });
 
-  test('the copyright file has every text, the one of the runtime too', () => {
+  test("the copyright file contains every license text, including the runtime's", () => {
     const libraries = licencesOf([library('left', { LICENCE: 'Copyright (c) 2020 Left\n\nuse it' })]);
     const text = copyrightFile({
       folder: '/usr/lib/x',
@@ -59,7 +59,7 @@ describe('licences', () => {
   });
 });
 
-test('a command with commands below it has its own part in the manual page, where it does something by itself', async () => {
+test('a command with subcommands has its own manual page section only if it is runnable itself', async () => {
   const page = manualPage(await commandsOf('coordinator'), {
     ...coordinator.manual,
     version: '1',
@@ -70,7 +70,7 @@ test('a command with commands below it has its own part in the manual page, wher
   expect(page).not.toContain('.SS "coordinator member"');
 });
 
-test('docs/commands.md is what the program says, with examples of every command', async () => {
+test('docs/commands.md matches the CLI and has examples for every command', async () => {
   const commands = await commandsOf('coordinator');
   const running = flattened(commands).filter(({ runs }) => runs);
   expect(running.map(({ path }) => path.slice(1).join(' ')).sort()).toEqual(Object.keys(examples).sort());
@@ -81,7 +81,7 @@ test('docs/commands.md is what the program says, with examples of every command'
 /** But for names in certificates, and the port of the agent. */
 const movesEtcd = (key) => isAddressChange({ path: key }) && !/(dns|ips|agentPort|agent\.port)$/.test(key);
 
-test('docs/topology.md has every key of the schema, with what changes it later', async () => {
+test('docs/topology.md lists every schema key and how to change it', async () => {
   const later = (key) => {
     if (isInstall({ path: key })) return '`apply`, then `upgrade`';
     if (needsRestart({ path: key }) || movesEtcd(key)) return '`apply`, with a restart';
@@ -104,7 +104,7 @@ test('agent.yaml names every setting with its default, commented out', () => {
 });
 
 describe.each(packages)('$command', ({ program, command, manual }) => {
-  test('its manual page has every command and every flag', async () => {
+  test('the manual page lists every command and flag', async () => {
     const commands = await commandsOf(program);
     const page = manualPage(commands, { ...manual, version: '1.2.3', seconds: 86_400 });
     expect(page).toMatch(new RegExp(`^\\.TH ${command.toUpperCase()} ${manual.section} "1970-01-02"`));
@@ -117,7 +117,7 @@ describe.each(packages)('$command', ({ program, command, manual }) => {
     }
   });
 
-  test('its completions know every command and every flag', async () => {
+  test('the shell completions cover every command and flag', async () => {
     const commands = await commandsOf(program);
     const { bash, zsh, fish } = completions(commands);
     for (const each of flattened(commands).slice(1)) {
@@ -148,7 +148,7 @@ describe('maintainer scripts', () => {
   );
 
   test.each(scripts)(
-    '$of $format $name: starts nothing but the renewal of certificates, and never acts on etcd',
+    '$of $format $name: starts only the certificate renewal timer and never acts on etcd',
     ({ text }) => {
       expect(text).not.toMatch(/^@/m);
       const calls = text
@@ -162,7 +162,7 @@ describe('maintainer scripts', () => {
     },
   );
 
-  test.each(scripts)('$of $format $name: removes nothing of etcd, and no CA', ({ of, text }) => {
+  test.each(scripts)('$of $format $name: deletes no etcd data and no CA', ({ of, text }) => {
     const removals = text.split('\n').filter((line) => /\brm\b/.test(line) && !/^\s*(#|echo)/.test(line));
     const known = [
       'rm -rf --one-file-system "$directory"',
@@ -190,7 +190,7 @@ function run(text, args, programs = {}) {
   return stdout + stderr;
 }
 
-describe('that nothing was enabled or started', () => {
+describe('the postinst hint to enable the agent', () => {
   const hint = 'nothing was enabled or started. Next: systemctl enable --now etcd-agent';
 
   /** What the postinst prints on a host whose systemd says this of the agent. */
@@ -215,7 +215,7 @@ describe('that nothing was enabled or started', () => {
     ['a first installation', '', {}],
     ['an installation into an image', '', { booted: false }],
     ['an installation after a removal', '0.1.0-1', {}],
-  ])('is said by %s of the .deb', (_, former, host) => {
+  ])('is printed on %s of the .deb', (_, former, host) => {
     expect(configured(former, host)).toContain(hint);
   });
 
@@ -223,11 +223,11 @@ describe('that nothing was enabled or started', () => {
     ['that runs and is not enabled', { state: 'active' }],
     ['that runs and is enabled', { state: 'active', enabled: true }],
     ['that is enabled and was stopped', { enabled: true }],
-  ])('is not said by an upgrade of an agent %s', (_, host) => {
+  ])('is not printed when upgrading an agent %s', (_, host) => {
     expect(configured('0.1.0-1', host)).toBe('');
   });
 
-  test.each(['active', 'activating'])('is not said where an %s agent does not start again', (state) => {
+  test.each(['active', 'activating'])('is replaced by an error if an %s agent fails to restart', (state) => {
     const said = configured('0.1.0-1', { state, starts: false });
     expect(said).toMatch(/failed to start.*: systemctl status etcd-agent$/m);
     expect(said).not.toContain(hint);
@@ -241,7 +241,7 @@ describe.each([
   const removed = (state, how) =>
     run(scriptsOf(coordinator, format)[script].replaceAll('/var/lib/etcd-coordinator', state), [how]);
 
-  test('leaves the CA in a removal, and says so and how to remove it', () => {
+  test('keeps the CA on removal and prints how to delete it', () => {
     const state = mkdtempSync(join(work, 'state-'));
     const key = join(state, 'ca', 'etcd.key');
     mkdirSync(join(state, 'ca'));
@@ -252,18 +252,18 @@ describe.each([
     expect(readFileSync(key, 'utf8')).toBe('a key');
   });
 
-  test('says nothing of a state that is not there, but where other users have theirs', () => {
+  test('mentions only per-user state directories if the system one does not exist', () => {
     const said = removed(join(work, 'none'), removal);
     expect(said).not.toContain(work);
     expect(said).toContain('in .local/state/etcd-coordinator');
   });
 
-  test('says nothing in an upgrade', () => {
+  test('prints nothing on upgrade', () => {
     expect(removed(mkdtempSync(join(work, 'state-')), upgrade)).toBe('');
   });
 });
 
-test('the moment written into packages follows from the sources, also where there is no git', async () => {
+test('the package timestamp is deterministic, even without git', async () => {
   expect(await sourceDate({ SOURCE_DATE_EPOCH: '7' })).toBe(7);
   const fixed = await sourceDate({});
   expect(fixed).toBeGreaterThan(1_700_000_000);

@@ -41,7 +41,7 @@ function settings(text) {
 
 const isClearanceCondition = (line) => line.includes('clear%%ed');
 
-test('of a cleared disk the condition goes, and nothing else: an empty directory still stops a start', () => {
+test('removal drops only the disk verification condition and still blocks a start on an empty directory', () => {
   writeFileSync(dropIn, written());
   writeFileSync(clearance, '');
   expect(settings(written()).filter(isClearanceCondition)).toHaveLength(6);
@@ -53,7 +53,7 @@ test('of a cleared disk the condition goes, and nothing else: an empty directory
   expect(after.split('\n')[0]).toBe(written().split('\n')[0]);
 });
 
-test("an older agent's drop-in loses its conditions too", () => {
+test("removal also drops the conditions from an older agent's drop-in", () => {
   const path = clearance.replace('%', '%%');
   const kept = ['[Unit]', 'ConditionPathExists=|/run/etcd-agent/may-start-empty'];
   const removed = [`ConditionPathExists=${path}`, `ExecCondition=+/bin/sh -c '{ read -r boot; } <"${path}"'`];
@@ -63,13 +63,13 @@ test("an older agent's drop-in loses its conditions too", () => {
   expect(settings(readFileSync(dropIn, 'utf8'))).toEqual(kept);
 });
 
-test('the same where etcd runs', () => {
+test('removal drops the disk verification condition if etcd is running', () => {
   writeFileSync(dropIn, written());
   remove(true);
   expect(settings(readFileSync(dropIn, 'utf8')).filter(isClearanceCondition)).toEqual([]);
 });
 
-test('where etcd neither runs nor is cleared it stays held, and the way out is printed', () => {
+test('a stopped etcd with an unverified disk stays blocked, and the command to unblock it is printed', () => {
   writeFileSync(dropIn, written());
   const output = remove(false);
   expect(readFileSync(dropIn, 'utf8')).toBe(written());
@@ -77,7 +77,7 @@ test('where etcd neither runs nor is cleared it stays held, and the way out is p
   expect(settings(readFileSync(`${dropIn}.without-agent`, 'utf8')).filter(isClearanceCondition)).toEqual([]);
 });
 
-test('without a drop-in, or without the condition in it, nothing is touched', () => {
+test('removal changes nothing if the drop-in is missing or lacks the condition', () => {
   expect(remove(false)).toBe('');
   expect(readdirSync(folder)).toEqual([]);
   writeFileSync(dropIn, written().replace(/^# BEGIN.*^# END.*?\n/ms, ''));

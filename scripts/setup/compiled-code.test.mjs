@@ -35,8 +35,8 @@ function run() {
 
 const kept = () => readdirSync(folder).filter((name) => name.endsWith('.code'));
 
-describe('the compiled code of a bundle', () => {
-  it('is kept by the first run and used by the next', () => {
+describe("a bundle's code cache", () => {
+  it('is written by the first run and reused by the next', () => {
     writeProgram('one');
     expect(run()).toBe('one');
     const [code] = kept();
@@ -46,7 +46,7 @@ describe('the compiled code of a bundle', () => {
     expect(statSync(join(folder, code)).mtimeMs, 'one that is refused would be made again').toBe(mtimeMs);
   });
 
-  it('of another program as long as this one is not run', () => {
+  it('is not used for a different program of the same length', () => {
     writeProgram('one');
     run();
     writeProgram('two');
@@ -57,7 +57,7 @@ describe('the compiled code of a bundle', () => {
     ['is cut short', (bytes) => bytes.subarray(0, bytes.length / 2)],
     ['is empty', () => Buffer.alloc(0)],
     ['has a byte changed', (bytes) => bytes.map((byte, at) => (at === bytes.length - 9 ? byte ^ 1 : byte))],
-  ])('that %s is made again', (_, damage) => {
+  ])('that %s is regenerated', (_, damage) => {
     writeProgram('one');
     run();
     const code = join(folder, kept()[0]);
@@ -67,7 +67,7 @@ describe('the compiled code of a bundle', () => {
     expect(readFileSync(code).equals(damaged)).toBe(false);
   });
 
-  it('that cannot be put in place is left, and nothing of it stays', () => {
+  it('leaves no temporary file if it cannot be written', () => {
     writeProgram('one');
     run();
     const [code] = kept();
@@ -77,7 +77,7 @@ describe('the compiled code of a bundle', () => {
     expect(readdirSync(folder).sort()).toEqual(['main.cjs', code]);
   });
 
-  it('of a run that compiled little is not kept', () => {
+  it('is not written if the run compiled little code', () => {
     writeProgram('one', 10);
     expect(run()).toBe('one');
     expect(kept()).toEqual([]);

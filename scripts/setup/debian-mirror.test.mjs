@@ -22,8 +22,8 @@ function machine(files, codename = 'bookworm') {
   return { etcApt, osRelease };
 }
 
-describe('the mirror of this machine', () => {
-  it('is read from the deb822 format, past comments, other stanzas and disabled ones', () => {
+describe("the host's apt mirror", () => {
+  it('is read from the deb822 format, skipping comments and irrelevant or disabled stanzas', () => {
     const found = ownArchive(
       machine({
         'sources.list.d/debian.sources': [
@@ -41,7 +41,7 @@ describe('the mirror of this machine', () => {
     });
   });
 
-  it('is read from sources.list, past the installation medium, comments and the security archive', () => {
+  it('is read from sources.list, skipping installation media, comments and the security archive', () => {
     const found = ownArchive(
       machine({
         'sources.list': [
@@ -61,7 +61,7 @@ describe('the mirror of this machine', () => {
     });
   });
 
-  it("is the distribution's own although another vendor's archive of the same suite name sorts first", () => {
+  it("is the distribution's archive even if a vendor's archive for the same suite sorts first", () => {
     const stanza = (uri, key) =>
       `Types: deb\nURIs: ${uri}\nSuites: bookworm\nComponents: main\nSigned-By: /usr/share/keyrings/${key}.gpg\n`;
     const found = ownArchive(
@@ -73,13 +73,13 @@ describe('the mirror of this machine', () => {
     expect(found?.uri).toBe('http://mirror.example/debian');
   });
 
-  it('asks for the codename of the machine where its sources only say stable', () => {
+  it('uses the host\'s codename if the sources specify only "stable"', () => {
     const sources = 'deb http://mirror.example/debian stable main\n';
     expect(ownArchive(machine({ 'sources.list': sources }))?.suite).toBe('bookworm');
     expect(ownArchive(machine({ 'sources.list': sources }, ''))?.suite).toBe('stable');
   });
 
-  it('has the components of all its lines', () => {
+  it('combines the components of all its source lines', () => {
     const sources =
       'deb http://mirror.example/ubuntu noble main\ndeb http://mirror.example/ubuntu noble universe\n';
     const found = ownArchive(machine({ 'sources.list': sources }, 'noble'));

@@ -21,11 +21,14 @@ test.each<[RunningEtcd['files'][number]['role'], string, string, string[]]>([
   ['unit', `${dropIns}/stays.conf`, 'Environment=GOMAXPROCS=2', []],
   ['environment', '/etc/etcd.env', '# GOGC=1\nGODEBUG="a=1,b=2"\nSECRET=x\n', ['GODEBUG=a=1,b=2']],
   ['manifest', '/etc/etcd.yaml', 'env:\n- name: GOMEMLIMIT\n  value: "2GiB"\n', ['GOMEMLIMIT=2GiB']],
-])('the Go runtime variables that %s %s loses are listed', async (role, path, text, lost) => {
-  const warnings = await goRuntimeWarnings(
-    { readText: async () => text },
-    [{ path, role, isChanged: false }],
-    [`${dropIns}/moved.conf`],
-  );
-  expect(warnings.map((each) => /Environment=(\S+)/.exec(each)![1])).toEqual(lost);
-});
+])(
+  'warns about the Go runtime variables that a takeover drops from %s %s',
+  async (role, path, text, lost) => {
+    const warnings = await goRuntimeWarnings(
+      { readText: async () => text },
+      [{ path, role, isChanged: false }],
+      [`${dropIns}/moved.conf`],
+    );
+    expect(warnings.map((each) => /Environment=(\S+)/.exec(each)![1])).toEqual(lost);
+  },
+);

@@ -98,7 +98,7 @@ describe.each(Object.entries(layouts))('%s', (_name, layout: Layout) => {
   });
 
   test('undo restores every file and owner, even after a power cut at any step', async () => {
-    // The first change records the undo. Before it, the node is simply still taken.
+    // The first change records the undo. Until then, the node remains taken over.
     for (let changes = 1, isCut = true; isCut; changes++) {
       const fake = fakeHost(layout);
       const original = fake.footprint();
@@ -181,7 +181,7 @@ test('the previous etcd stays blocked until the disk with its WAL is mounted', a
   await expectPreviousAfterBoot(fake, original);
 });
 
-test('finish removes a manifest that came back, keeps the backup and ends undo', async () => {
+test('finish removes a manifest that reappeared, keeps the backup and disables undo', async () => {
   const fake = fakeHost(layouts['a static pod']);
   await take(fake);
   fake.boot();

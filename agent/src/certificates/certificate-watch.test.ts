@@ -4,7 +4,7 @@ import type { AgentHost } from '../host/agent-host.js';
 import type { EventLog } from '../host/events.js';
 import { CertificateWatch } from './certificate-watch.js';
 
-test('an event for each certificate that comes closer to its end, once for each step', async () => {
+test('records one event per certificate at each expiry threshold', async () => {
   const made = new Date('2026-01-01T00:00:00Z');
   const key = { algo: 'ecdsa', size: 256 } as const;
   const subject = { CN: 'a node', names: [] };

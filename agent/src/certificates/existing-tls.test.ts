@@ -63,7 +63,7 @@ describe('readExistingTls', () => {
     expect(tls.caKeys).toEqual([{ path: join(dir, 'ca.key'), publicKeySha256 }]);
   });
 
-  it('accepts a certificate without usages only as an existing one', () => {
+  it('accepts a certificate without key usages only if it is an existing certificate', () => {
     const input = {
       leaf: read('sec1.crt'),
       authority: read('ca.crt'),
@@ -73,7 +73,7 @@ describe('readExistingTls', () => {
     expect([verifyChain(input).ok, verifyChain({ ...input, isExisting: true }).ok]).toEqual([false, true]);
   });
 
-  it('keeps nothing of a plaintext or auto-TLS client port', async () => {
+  it('adopts no TLS material from a plaintext or auto-TLS client port', async () => {
     const unused = await existing({ CERT: 'sec1.crt', KEY: 'sec1.key' }, { client: 'http', peer: 'http' });
     expect(unused.tls).toEqual({ etcd: null, peer: null, caKeys: [], problems: [], warnings: [] });
     expect((await existing({})).tls).toMatchObject({

@@ -18,7 +18,7 @@ function world() {
   return { admin, asked, question, woken: () => woken };
 }
 
-test('an etcd that answered the look before is asked by the next one itself', async () => {
+test('no background probe is sent if etcd responded to the previous poll', async () => {
   const { admin, asked, question } = world();
   expect(await question.silence(admin)).toBeUndefined();
   question.note('no answer');
@@ -27,14 +27,14 @@ test('an etcd that answered the look before is asked by the next one itself', as
   expect(asked).toHaveLength(0);
 });
 
-test('one that is silent holds looks up for a moment only, and its answer wakes the healer', async () => {
+test('an unresponsive etcd delays polls only briefly, and its response wakes the healer', async () => {
   const { admin, asked, question, woken } = world();
   question.note('no answer');
   expect(await question.silence(admin)).toBe('no answer');
   expect(await question.silence(admin)).toBe('no answer');
-  expect(asked, 'one question at a time').toHaveLength(1);
+  expect(asked, 'one probe at a time').toHaveLength(1);
   asked[0]!.fail('deadline');
-  expect(await question.silence(admin), 'the newest reason').toBe('no');
+  expect(await question.silence(admin), 'the latest failure reason').toBe('no');
   expect(woken()).toBe(0);
   const next = question.silence(admin);
   asked[1]!.answer();
@@ -42,7 +42,7 @@ test('one that is silent holds looks up for a moment only, and its answer wakes 
   expect(woken()).toBe(1);
 });
 
-test('a refusal is an answer', async () => {
+test('a permission error counts as a response', async () => {
   const { admin, asked, question } = world();
   question.note('no answer');
   const silence = question.silence(admin);

@@ -44,7 +44,7 @@ const clock = {
 const lock = (by: string, act: (isLocked: boolean) => Promise<void>) =>
   underLock(membershipLock, clock, [admin], by, act);
 
-it('is renewed for as long as something runs under it, and its newest lease is given back', async () => {
+it('renews the lock while the action runs and releases the latest lease', async () => {
   await lock('etcd0', async (isLocked) => {
     expect(isLocked).toBe(true);
     await expect.poll(() => taken, { timeout: 60_000 }).toBeGreaterThan(2);
@@ -52,13 +52,13 @@ it('is renewed for as long as something runs under it, and its newest lease is g
   expect(released).toEqual([taken]);
 });
 
-it('keeps others out; what its owner has left in another life is taken over', async () => {
+it('reports a lock held by another node as busy, and lets its owner reacquire it', async () => {
   owner = 'etcd1';
   expect(await lock('etcd0', () => expect.fail('it ran'))).toEqual({ kind: 'busy', owner: 'etcd1' });
   expect(await lock('etcd1', async () => {})).toEqual({ kind: 'done' });
 });
 
-it('says so where etcd takes no writes, and runs nothing where etcd does not answer', async () => {
+it('runs the action unlocked during an alarm, and does not run it if etcd times out', async () => {
   refusal = new EtcdError('alarmed', 'https://a', 'no space');
   expect(await lock('etcd0', async (isLocked) => expect(isLocked).toBe(false))).toEqual({ kind: 'done' });
   refusal = new EtcdError('deadline', 'https://a', 'no answer');
@@ -68,12 +68,12 @@ it('says so where etcd takes no writes, and runs nothing where etcd does not ans
   });
 });
 
-it('is given back where what ran under it fails', async () => {
+it('releases the lock if the action fails', async () => {
   await expect(lock('etcd0', () => Promise.reject(new Error('failed')))).rejects.toThrow('failed');
   expect(released).toHaveLength(1);
 });
 
-it('is given back when there is a leader again', async () => {
+it('retries the release until etcd has a leader again', async () => {
   leaderless = 2;
   await lock('etcd0', async () => {});
   expect(released).toEqual([1]);

@@ -14,7 +14,7 @@ const head = Buffer.from(
 );
 const itsMember = 'd622127685879b3c' as MemberId;
 
-test('what a member has received is removed by its id only, and what was moved aside beside it stays', async () => {
+test('removeReceived deletes data only if the member ID matches, and keeps quarantined data', async () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'execute-heal-'));
   onTestFinished(() => rmSync(dataDir, { recursive: true }));
   const at = (...names: string[]) => join(dataDir, ...names);
@@ -40,5 +40,5 @@ test('what a member has received is removed by its id only, and what was moved a
   await remove(itsMember);
   expect(existsSync(at('member'))).toBe(false);
   expect(existsSync(at('.quarantine-former'))).toBe(true);
-  expect(kept, 'written down before anything goes').toEqual([[{ stage: 'stopping' }, true]]);
+  expect(kept, 'the journal is written before the deletion').toEqual([[{ stage: 'stopping' }, true]]);
 });

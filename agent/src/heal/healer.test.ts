@@ -64,7 +64,7 @@ async function firstLookMs(hangsUp: boolean): Promise<number> {
   return atMs;
 }
 
-test('healing begins soon after the coordinator of a bootstrap has hung up, and where it never does after ten seconds', async () => {
+test('healing starts 500 ms after the bootstrap coordinator disconnects, or after 10 s if it never does', async () => {
   expect(await firstLookMs(true)).toBe(500);
   expect(await firstLookMs(false)).toBe(10_000);
 });

@@ -39,7 +39,7 @@ function compared(hashes: readonly string[], watchedMs = 100_000) {
 }
 const settled = () => new Promise((resolve) => setTimeout(resolve, 20));
 
-test('a pair with the same keys is all that is asked', async () => {
+test('no other member is queried if the first pair has equal hashes', async () => {
   const { see, asked } = compared(['aaa']);
   see();
   await settled();
@@ -47,14 +47,14 @@ test('a pair with the same keys is all that is asked', async () => {
   expect(asked).toEqual([1, 0, 1]);
 });
 
-test('members that have run since before this agent began are not compared for its sake', async () => {
+test('an agent restart does not trigger a comparison of members that were already running', async () => {
   const { see, asked } = compared(['aaa'], 5_000);
   see();
   await settled();
   expect(asked).toEqual([0, 0, 0]);
 });
 
-test('a pair that differs has all compared, twice: then it is known who differs from a quorum', async () => {
+test('a mismatch in the pair triggers two full comparisons, which identify the divergent member', async () => {
   const { see } = compared(['aab', 'aab', 'aab']);
   see();
   await vi.waitFor(() => expect(see()).toEqual({ kind: 'differ', others: [id(2)], agreeing: 2 }), 60_000);
@@ -62,7 +62,7 @@ test('a pair that differs has all compared, twice: then it is known who differs 
   expect(see({ cluster: cluster([0, 1, 3], [0, 1, 3]) })).toEqual({ kind: 'notAsked' });
 });
 
-test('a difference that is gone the second time was a compaction, and nothing is known', async () => {
+test('a mismatch that disappears in the second comparison is not reported', async () => {
   const { see, asked } = compared(['aab', 'aab', 'aaa']);
   see();
   await settled();

@@ -17,7 +17,7 @@ const hostWith = (words: string) =>
     typeof tailOfLog
   >[0];
 
-test('a WAL that is damaged again, in the very same words, is counted anew', async () => {
+test('corruption exits are counted from zero after a repair, even if the error message is identical', async () => {
   const first = damaged(10) + damaged(11) + damaged(12);
   expect(await exitFacts(hostWith(first), '')).toMatchObject({ corruptInARow: 3, code: 'walCrc' });
   const former = await tailOfLog(hostWith(first));
@@ -26,7 +26,7 @@ test('a WAL that is damaged again, in the very same words, is counted anew', asy
   expect(await exitFacts(hostWith(again), former)).toMatchObject({ corruptInARow: 2, code: 'walCrc' });
 });
 
-test('ends in words that nobody knows are counted with those of damage, for a look at the data itself', async () => {
+test('unrecognized errors and corruption count as unexplained exits, and a full disk resets the count', async () => {
   const unknown = damaged(20).replace('walpb: crc mismatch', 'runtime error: index out of range');
   expect(await exitFacts(hostWith(damaged(10) + unknown + damaged(30)), '')).toMatchObject({
     corruptInARow: 1,
@@ -40,13 +40,13 @@ test('ends in words that nobody knows are counted with those of damage, for a lo
   });
 });
 
-test('where the end of the former data is not in the log any more, all that is there is of today', async () => {
+test('all exits are counted if the previous log tail is no longer in the log', async () => {
   const former = await tailOfLog(hostWith(damaged(10)));
   expect(await exitFacts(hostWith(damaged(20)), former)).toMatchObject({ corruptInARow: 1 });
   expect(await tailOfLog(hostWith('panic: somewhere\n'))).toBe('');
 });
 
-test('a database is read to its end, and a disk that fails under it is told from damage', async () => {
+test('findDatabaseReadError reads the whole database file and reports an I/O error', async () => {
   const read: number[] = [];
   const files = (bytesOf: (offset: number, bytes: number) => number) => ({
     readRange: async (_path: string, offset: number, bytes: number) => {

@@ -14,7 +14,7 @@ function clusterOf(...ids: MemberId[]) {
   return { members, endpoints };
 }
 
-test('a node takes the lock through another voter, and where its own is the only one, through that', () => {
+test('a node acquires the lock through another voter, or through its own if it is the only voter', () => {
   const two = clusterOf(own, other);
   expect(votersForLock(two.endpoints, two.members, own)).toEqual([other]);
   const one = clusterOf(own);

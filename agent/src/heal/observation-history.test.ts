@@ -31,7 +31,7 @@ function see(observationHistory: ObservationHistory, seen: Observation, nowMs: n
   observationHistory.add(seen, nowMs, nowMs);
 }
 
-it('a condition holds from the look that saw it first, or from an earlier moment that is known', () => {
+it("a condition's duration starts at its first observation, or at an earlier known start time", () => {
   const observationHistory = new ObservationHistory([]);
   observationHistory.durations([], 2_000);
   expect(observationHistory.durations(['silent', 'removed'], 5_000, { silent: 3_000 })).toEqual({
@@ -42,14 +42,14 @@ it('a condition holds from the look that saw it first, or from an earlier moment
   expect(observationHistory.durations([], 7_000, { silent: 6_500 })).toEqual({});
 });
 
-it('a condition holds from now on where the agent stood still in the midst of the look', () => {
+it("a condition's duration starts from zero if the agent stalled during the poll", () => {
   const observationHistory = new ObservationHistory([]);
   observationHistory.durations([], 2_000);
   expect(observationHistory.durations(['silent'], 62_000, { silent: 3_000 })).toEqual({ silent: 1 });
 });
 
-describe('places in the log', () => {
-  it('are remembered once a read went through the member after it was there, not before', () => {
+describe('a raft log position', () => {
+  it('is recorded only after a later read through the member succeeds', () => {
     const observationHistory = new ObservationHistory([]);
     see(observationHistory, observation(5), 0);
     expect(observationHistory.positions()).toEqual([]);
@@ -59,21 +59,21 @@ describe('places in the log', () => {
     expect(observationHistory.positions()).toEqual([{ memberId, term: '2', index: '9' }]);
   });
 
-  it('that the member has lost since are not', () => {
+  it('is not recorded if the member has since lost it', () => {
     const observationHistory = new ObservationHistory([]);
     see(observationHistory, observation(9), 0);
     see(observationHistory, observation(8), 2_000);
     expect(observationHistory.positions()).toEqual([]);
   });
 
-  it('of a member that is silent are not: its disk may never have had them', () => {
+  it('is not recorded for an unreachable member, which may not have persisted it', () => {
     const observationHistory = new ObservationHistory([]);
     see(observationHistory, observation(5), 0);
     see(observationHistory, observation(), 60_000);
     expect(observationHistory.positions()).toEqual([]);
   });
 
-  it('are all remembered that it had before it was silent, when it is back', () => {
+  it('seen just before an outage is recorded when the member returns', () => {
     const observationHistory = new ObservationHistory([]);
     see(observationHistory, observation(5), 0);
     see(observationHistory, observation(7, { reads: false }), 2_000);
@@ -82,14 +82,14 @@ describe('places in the log', () => {
     expect(observationHistory.positions()).toEqual([{ memberId, term: '2', index: '7' }]);
   });
 
-  it('never go back, whatever is seen later', () => {
+  it('is never replaced by a lower one', () => {
     const observationHistory = new ObservationHistory([{ memberId, term: '2', index: '50' }]);
     see(observationHistory, observation(5), 0);
     see(observationHistory, observation(6), 20_000);
     expect(observationHistory.positions()).toEqual([{ memberId, term: '2', index: '50' }]);
   });
 
-  it('are not, by a read that had begun before: looks overlap', () => {
+  it('is not confirmed by an overlapping poll whose read started earlier', () => {
     const observationHistory = new ObservationHistory([]);
     see(observationHistory, observation(5), 1_000);
     observationHistory.add(observation(5), 2_000, 900);

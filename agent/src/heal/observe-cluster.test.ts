@@ -5,7 +5,7 @@ import type { AgentHost } from '../host/agent-host.js';
 import { BackgroundProbe } from './background-probe.js';
 import { type ObservationOptions, observeCluster } from './observe-cluster.js';
 
-test('an etcd that answers slowly is not taken for a silent one after its start', async () => {
+test('a slow etcd is not treated as unresponsive after it starts', async () => {
   const slowly = async <T>(answer: T) => {
     await systemClock.sleep(200);
     return answer;

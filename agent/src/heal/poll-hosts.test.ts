@@ -14,7 +14,7 @@ function world() {
   return { state, hosts, idIn };
 }
 
-test('a light poll notices another file system within a minute', async () => {
+test('a light poll detects a file system change within a minute', async () => {
   const { state, idIn } = world();
   await idIn(true);
   state.id = 'second';
@@ -23,7 +23,7 @@ test('a light poll notices another file system within a minute', async () => {
   expect(await idIn(true)).toBe('second');
 });
 
-test('a full poll notices another file system at once, and later light polls agree with it', async () => {
+test('a full poll detects a file system change immediately, and later light polls agree', async () => {
   const { state, idIn } = world();
   await idIn(true);
   state.id = 'second';

@@ -42,7 +42,7 @@ async function left(
   return repairs.flatMap(({ names }) => names).filter((name) => existsSync(join(directory, name)));
 }
 
-it('all of them, where they are young and few', async () => {
+it('keeps all quarantines that are within the age and size limits', async () => {
   const repairs = [
     { names: ['a', 'b'], ageDays: 6 },
     { names: ['c'], ageDays: 0 },
@@ -50,7 +50,7 @@ it('all of them, where they are young and few', async () => {
   expect(await left(repairs)).toEqual(['a', 'b', 'c']);
 });
 
-it('the newest, however old', async () => {
+it('keeps the newest quarantine regardless of age', async () => {
   const repairs = [
     { names: ['a'], ageDays: 9 },
     { names: ['b'], ageDays: 8 },
@@ -58,7 +58,7 @@ it('the newest, however old', async () => {
   expect(await left(repairs)).toEqual(['b']);
 });
 
-it('of a repair with several tries also what the member had when it began, and not the tries between', async () => {
+it('keeps only the original data and the last attempt of an old repair with several attempts', async () => {
   const repairs = [
     { names: ['former'], ageDays: 9 },
     { names: ['had', 'try-1', 'try-2', 'try-3'], ageDays: 8 },
@@ -66,12 +66,12 @@ it('of a repair with several tries also what the member had when it began, and n
   expect(await left(repairs)).toEqual(['had', 'try-3']);
 });
 
-it('as many of the others as there is room for, newest first', async () => {
+it('keeps older quarantines, newest first, up to the size limit', async () => {
   const repairs = ['a', 'b', 'c', 'd'].map((name) => ({ names: [name], ageDays: 1 }));
   expect(await left(repairs, { quarantineBytesMax: 250 * kib })).toEqual(['b', 'c', 'd']);
 });
 
-it('what is not there any more counts for nothing', async () => {
+it('keeps the newest existing quarantine if a newer one has already been deleted', async () => {
   mkdirSync(join(directory, 'elsewhere'));
   const heal = {
     read: async () => ({

@@ -15,7 +15,7 @@ function hostWith(words: string, readRange: (path: string) => Promise<Uint8Array
 }
 const endsOf = (host: ReturnType<typeof hostWith>) => new RecentExits(host as never);
 
-test('three ends in words that tell nothing: the files are read, and damage in them counts', async () => {
+test('three exits with unrecognized errors trigger a file inspection, and damage counts as corruption', async () => {
   const unknown = run('panic: runtime error: invalid memory address or nil pointer dereference');
   const twice = endsOf(hostWith(unknown.repeat(2), async () => new Uint8Array(100)));
   await twice.observe('/data', failed, '1');
@@ -31,7 +31,7 @@ test('three ends in words that tell nothing: the files are read, and damage in t
   expect(ends.facts()).toMatchObject({ corruptInARow: 0 });
 });
 
-test('an address fault counts once the whole database could be read, and never on a disk that fails', async () => {
+test('an address fault counts as corruption only if the database can be read without an I/O error', async () => {
   const fault = run('unexpected fault address 0x7f00\nfatal error: fault').repeat(3);
   const whole = endsOf(hostWith(fault, async () => new Uint8Array(100)));
   await whole.observe('/data', failed, '1');

@@ -23,8 +23,8 @@ function own(index: number | undefined, reads: boolean): EndpointObservation {
 const from = (ms: number) => ({ at: new Date(ms), fromMs: ms, untilMs: ms + 100 });
 const at = (ms: number) => new Date(ms).toISOString();
 
-describe('what a linearizable read has shown to be in this data', () => {
-  it('is told with when that read began and a place that was told after it, once the same process was seen again', () => {
+describe('the last served linearizable read', () => {
+  it('is reported with its start time and a later index once the same process is observed again', () => {
     const served = new ServedReads(undefined);
     served.add(own(5, true), 7, from(1_000));
     served.add(own(9, true), 7, from(2_000));
@@ -38,7 +38,7 @@ describe('what a linearizable read has shown to be in this data', () => {
     expect(served.last()?.at).toBe(at(2_000));
   });
 
-  it('is not said of a process that was started anew, which may have forgotten how far it had come', () => {
+  it('is not reported after a restart, because the new process may have lost entries', () => {
     const served = new ServedReads(undefined);
     served.add(own(5, true), 7, from(1_000));
     served.add(own(3, false), 8, from(2_000));
@@ -47,7 +47,7 @@ describe('what a linearizable read has shown to be in this data', () => {
     expect(served.last()).toBeUndefined();
   });
 
-  it('is not said where the process ended before its place was seen to be its own', () => {
+  it('is not reported if the process exited before its index was confirmed', () => {
     const served = new ServedReads(undefined);
     served.add(own(5, true), 7, from(1_000));
     served.add(own(3, false), 7, from(2_000));
@@ -55,7 +55,7 @@ describe('what a linearizable read has shown to be in this data', () => {
     expect(served.last()).toBeUndefined();
   });
 
-  it('is not told by a look that began before the read had ended', () => {
+  it('is not confirmed by a poll that started before the read finished', () => {
     const served = new ServedReads(undefined);
     served.add(own(9, true), 7, from(1_000));
     served.add(own(8, false), 7, from(1_050));
@@ -64,7 +64,7 @@ describe('what a linearizable read has shown to be in this data', () => {
     expect(served.last()).toBeUndefined();
   });
 
-  it('of before the agent was started holds until there is something newer', () => {
+  it('from before an agent restart is kept until a newer one is observed', () => {
     const known = { memberId, at: at(1), index: '4' };
     const served = new ServedReads(known);
     served.add(own(undefined, false), undefined, from(1_000));

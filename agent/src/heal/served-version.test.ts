@@ -15,19 +15,22 @@ it.each([
   ['3.5.30', '3.6.17', undefined],
   ['3.5.30', '3.5.36', undefined],
   ['3.5.30', undefined, undefined],
-])('after etcd %s, %s is judged, by the next agent too', async (last, installed, objection) => {
-  const directory = mkdtempSync(join(tmpdir(), 'served-version-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  const host = {
-    files: linuxFiles,
-    paths: { servedVersion: join(directory, 'served-version') },
-    installedEtcd: async () => installed,
-  } as unknown as AgentHost;
-  expect(await new ServedVersion(host).objection(spec())).toBeUndefined();
-  await new ServedVersion(host).note(last, spec());
-  const found = await new ServedVersion(host).objection(spec());
-  if (objection === undefined) expect(found).toBeUndefined();
-  else expect(found).toMatch(objection);
-  // A cluster restored from a snapshot has data written by the new version.
-  expect(await new ServedVersion(host).objection(spec('restored'))).toBeUndefined();
-});
+])(
+  'after etcd %s has run, a restarted agent checks whether version %s may start',
+  async (last, installed, objection) => {
+    const directory = mkdtempSync(join(tmpdir(), 'served-version-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const host = {
+      files: linuxFiles,
+      paths: { servedVersion: join(directory, 'served-version') },
+      installedEtcd: async () => installed,
+    } as unknown as AgentHost;
+    expect(await new ServedVersion(host).objection(spec())).toBeUndefined();
+    await new ServedVersion(host).note(last, spec());
+    const found = await new ServedVersion(host).objection(spec());
+    if (objection === undefined) expect(found).toBeUndefined();
+    else expect(found).toMatch(objection);
+    // A cluster restored from a snapshot has data written by the new version.
+    expect(await new ServedVersion(host).objection(spec('restored'))).toBeUndefined();
+  },
+);

@@ -11,7 +11,7 @@ function observation(reads: boolean): Observation {
   return { light: false, endpoints: [own], peers: [] };
 }
 
-it('an etcd that has lost the others is unhealthy for as long as that is so, however long it runs', () => {
+it('the unhealthy duration of an isolated etcd counts from the first failed read, not from its start', () => {
   const observationHistory = new ObservationHistory([]);
   observationHistory.add(observation(true), 1_000, 1_000);
   observationHistory.add(observation(false), 90_000, 90_000);

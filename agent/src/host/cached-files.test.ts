@@ -20,7 +20,7 @@ function world(aheadMs: number) {
   return { path: join(dir, 'etcd.conf'), read, kept: withReadCache(files, clock) };
 }
 
-test('a file that nobody has changed for a while is read once', async () => {
+test('an unmodified file is read once, and again after it is rewritten, replaced or deleted', async () => {
   const { path, read, kept } = world(60_000);
   writeFileSync(path, 'first');
   expect([await kept.readText(path), await kept.readText(path)]).toEqual(['first', 'first']);
@@ -35,14 +35,14 @@ test('a file that nobody has changed for a while is read once', async () => {
   await expect(kept.readText(path)).rejects.toMatchObject({ missing: true });
 });
 
-test('one that was changed a moment ago is read each time: its time may stay the same', async () => {
+test('a recently modified file is not cached, because another write may keep the same timestamp', async () => {
   const { path, read, kept } = world(0);
   writeFileSync(path, 'first');
   for (const _ of [1, 2]) await kept.readText(path);
   expect(read).toHaveLength(2);
 });
 
-test('a directory is listed again when a name comes or goes', async () => {
+test('a directory is listed again after an entry is added', async () => {
   const { path, kept } = world(60_000);
   const directory = join(path, '..');
   expect(await kept.list(directory)).toEqual([]);

@@ -42,7 +42,7 @@ function problemsOf(act: () => unknown): string[] {
 }
 
 describe('the configuration', () => {
-  it('of an empty file is the documented defaults', () => {
+  it('uses the documented defaults if the file is empty', () => {
     expect(load('')).toEqual({
       listen: '[::]:2400',
       stateDir: '/var/lib/etcd-agent',
@@ -55,24 +55,24 @@ describe('the configuration', () => {
     });
   });
 
-  it('of the file is overridden by the environment, and that by flags, key by key', () => {
+  it('prefers flags to the environment and the environment to the file, per key', () => {
     const text = 'stateDir: /file\nrunDir: /file\netcdConfigDir: /file\n';
     const environment = { ETCD_AGENT_RUN_DIR: '/environment', ETCD_AGENT_ETCD_CONFIG_DIR: '/environment' };
     const config = load(text, { environment, flags: { etcdConfigDir: '/flag' } });
     expect(config).toMatchObject({ stateDir: '/file', runDir: '/environment', etcdConfigDir: '/flag' });
   });
 
-  it('of a flag wins over the file without the environment, and a default never wins', () => {
+  it('prefers a flag to the file, and the file to the default of an unset flag', () => {
     expect(load('logLevel: debug\n', { flags: { logLevel: 'error' } }).logLevel).toBe('error');
     expect(load('logLevel: debug\n', { flags: { listen: '127.0.0.1:1' } }).logLevel).toBe('debug');
   });
 
-  it('takes an empty etcdUser for the own account, from anywhere', () => {
+  it('accepts an empty etcdUser from the file or the environment', () => {
     expect(load('etcdUser: ""\n').etcdUser).toBe('');
     expect(load('', { environment: { ETCD_AGENT_ETCD_USER: '' } }).etcdUser).toBe('');
   });
 
-  it('can be given as a whole in each of the three ways', () => {
+  it('accepts every key from the file, the environment or flags', () => {
     const values = {
       listen: '[::1]:2401',
       stateDir: '/a',
@@ -90,15 +90,15 @@ describe('the configuration', () => {
     expect(load('', { flags: values })).toEqual(values);
   });
 
-  it('has one spelling of each key for the environment and for flags', () => {
+  it('maps each key to a unique environment variable and a flag', () => {
     expect(environmentName('etcdConfigDir')).toBe('ETCD_AGENT_ETCD_CONFIG_DIR');
     expect(flagName('etcdConfigDir')).toBe('--etcd-config-dir');
     expect(new Set(configKeys.map(environmentName)).size).toBe(configKeys.length);
   });
 });
 
-describe('a wrong configuration', () => {
-  it('tells every problem of every source at once, each with its place', () => {
+describe('an invalid configuration', () => {
+  it('reports all problems from all sources at once, each with its location', () => {
     const text = 'stateDir: relative\nlogLevl: debug\nrunDir: 5\n';
     const environment = { ETCD_AGENT_LOG_LEVEL: 'loud', ETCD_AGENT_STATEDIR: '/x' };
     const problems = problemsOf(() =>
@@ -115,13 +115,13 @@ describe('a wrong configuration', () => {
     ]);
   });
 
-  it('tells a wrong value in the file even where a flag overrides it', () => {
+  it('reports an invalid value even if a flag overrides it', () => {
     expect(problemsOf(() => load('logLevel: loud\n', { flags: { logLevel: 'info' } }))).toHaveLength(1);
     const environment = { ETCD_AGENT_LOG_LEVEL: 'loud' };
     expect(problemsOf(() => load('', { environment, flags: { logLevel: 'info' } }))).toHaveLength(1);
   });
 
-  it('is one message that a person can read', () => {
+  it('throws an error that names the file, line and key', () => {
     expect(() => load('nonsense: 1\n')).toThrow(/agent\.yaml:1: nonsense is not a known key/);
   });
 
@@ -138,14 +138,14 @@ describe('a wrong configuration', () => {
     '1.2.3:2400',
     '0.0.0.0:2400 ',
     'https://0.0.0.0:2400',
-  ])('names the listen address %j', (listen) => {
+  ])('reports the invalid listen address %j', (listen) => {
     expect(problemsOf(() => load('', { flags: { listen } }))).toEqual([
       expect.stringMatching(/^flag --listen: .*(must be ADDRESS:PORT|1 and 65535)/),
     ]);
   });
 
   it.each(['/var/../etc', 'etcd', '/with space', '/quo"te', '/per%cent', '/'])(
-    'names the path %j',
+    'reports the invalid path %j',
     (path) => {
       expect(problemsOf(() => load(`stateDir: ${JSON.stringify(path)}\n`))).toEqual([
         expect.stringMatching(/^\/agent\.yaml:1: stateDir: .*\bpath\b/),
@@ -153,13 +153,16 @@ describe('a wrong configuration', () => {
     },
   );
 
-  it.each(['etcd user', 'ETCD', '-etcd', 'a'.repeat(33), '../etcd'])('names the account %j', (etcdUser) => {
-    expect(problemsOf(() => load('', { flags: { etcdUser } }))).toEqual([
-      expect.stringMatching(/^flag --etcd-user: /),
-    ]);
-  });
+  it.each(['etcd user', 'ETCD', '-etcd', 'a'.repeat(33), '../etcd'])(
+    'reports the invalid user name %j',
+    (etcdUser) => {
+      expect(problemsOf(() => load('', { flags: { etcdUser } }))).toEqual([
+        expect.stringMatching(/^flag --etcd-user: /),
+      ]);
+    },
+  );
 
-  it('that is no YAML is told with its line', () => {
+  it('reports malformed YAML with its location', () => {
     expect(problemsOf(() => load('listen: "0.0.0.0:2400\n'))[0]).toMatch(/^\/agent\.yaml:\d+: /);
     expect(problemsOf(() => load('- a\n- b\n'))[0]).toMatch(/^\/agent\.yaml/);
     expect(problemsOf(() => load('logLevel: info\nlogLevel: debug\n'))[0]).toMatch(/^\/agent\.yaml:2/);
@@ -169,29 +172,29 @@ describe('a wrong configuration', () => {
 describe('the configuration file', () => {
   const missing = () => join(directory, 'missing.yaml');
 
-  it('must be there when a flag names it', () => {
+  it('must exist if a flag specifies it', () => {
     expect(problemsOf(() => loadConfig({ file: missing(), environment: {}, flags: {} }))).toEqual([
       '/missing.yaml: cannot be read (ENOENT)',
     ]);
   });
 
-  it('must be there when the environment names it', () => {
+  it('must exist if the environment specifies it', () => {
     const environment = { ETCD_AGENT_CONFIG: missing() };
     expect(problemsOf(() => loadConfig({ file: undefined, environment, flags: {} }))).toEqual([
       '/missing.yaml: cannot be read (ENOENT)',
     ]);
   });
 
-  it('named by a flag is read instead of the one that the environment names', () => {
+  it('specified by a flag takes precedence over the one in the environment', () => {
     expect(load('logLevel: warn\n', { environment: { ETCD_AGENT_CONFIG: missing() } }).logLevel).toBe('warn');
   });
 
-  it('that is missing does not hide what is wrong elsewhere', () => {
+  it('is reported as missing together with other problems', () => {
     const flags = { listen: 'nowhere' };
     expect(problemsOf(() => loadConfig({ file: missing(), environment: {}, flags }))).toHaveLength(2);
   });
 
-  it('that is a directory is told', () => {
+  it('is reported as unreadable if it is a directory', () => {
     expect(problemsOf(() => loadConfig({ file: directory, environment: {}, flags: {} }))).toEqual([
       'cannot be read (EISDIR)',
     ]);
@@ -199,25 +202,25 @@ describe('the configuration file', () => {
 });
 
 describe('the environment', () => {
-  it('of a test or of another program is left alone', () => {
+  it('may contain variables for tests and other programs', () => {
     const environment = { ETCD_AGENT_TEST_SEED: '1', ETCD_NAME: 'x', ETCDCTL_API: '3', PATH: '/bin' };
     expect(load('', { environment }).logLevel).toBe('info');
   });
 
-  it('with a misspelt variable is refused, even an empty one', () => {
+  it('is rejected if it contains a misspelled variable, even an empty one', () => {
     expect(problemsOf(() => load('', { environment: { ETCD_AGENT_LISTN: '' } }))).toEqual([
       'environment ETCD_AGENT_LISTN: is not a known setting',
     ]);
   });
 });
 
-describe('listen and paths', () => {
-  it('come apart into host and port', () => {
+describe('derived settings', () => {
+  it('splits a listen address into host and port', () => {
     expect([hostOf('0.0.0.0:2400'), portOf('0.0.0.0:2400')]).toEqual(['0.0.0.0', 2400]);
     expect([hostOf('[fd00::1]:1'), portOf('[fd00::1]:1')]).toEqual(['fd00::1', 1]);
   });
 
-  it('lie where the configuration says, and nowhere else', () => {
+  it('places every path in a configured directory, without duplicates', () => {
     const paths = pathsOf(load('stateDir: /s\nrunDir: /r\netcdConfigDir: /e\n'));
     for (const path of Object.values(paths)) expect(path).toMatch(/^\/[sre](\/[a-z0-9.-]+)?$/);
     expect(new Set(Object.values(paths)).size).toBe(Object.values(paths).length);

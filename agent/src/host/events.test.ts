@@ -12,7 +12,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true }));
 
-test('of two that are recorded at once where the file is full, both are kept, and so is the full file', async () => {
+test('two concurrent events during log rotation are both kept, along with the rotated file', async () => {
   const path = join(directory, 'events.jsonl');
   // An invalid line is skipped, but still counts toward the file size.
   writeFileSync(path, `${'x'.repeat(1024 * 1024)}\n`);

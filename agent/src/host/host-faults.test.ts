@@ -12,7 +12,7 @@ const throwing = (error: unknown) =>
 const logCommand = 'tail -n 100 /srv/agent/etcd.log';
 const context = { host: { services: { describe: () => ({ manager: 'process', logCommand }) } } };
 
-it('a full disk is told with its path and what to do', async () => {
+it('a full disk is reported with the path and a hint', async () => {
   const error = await caught(
     new FileError('write', '/etc/etcd/etcd.conf', 'ENOSPC', 'no space left on device'),
   );
@@ -24,7 +24,7 @@ it('a full disk is told with its path and what to do', async () => {
   });
 });
 
-it("a service manager's refusal is told", async () => {
+it('a service manager error is reported with the log command', async () => {
   expect(await caught(new ServiceError('start', 'the unit is masked', false))).toMatchObject({
     kind: 'failed',
     message: expect.stringContaining('masked'),
@@ -32,7 +32,7 @@ it("a service manager's refusal is told", async () => {
   });
 });
 
-it('the words of etcd are told', async () => {
+it("an etcd error is reported with etcd's message", async () => {
   const refusal = new EtcdError('unhealthyCluster', 'https://10.0.0.1:2379', 'unhealthy cluster');
   expect(await caught(refusal)).toMatchObject({
     kind: 'failed',
@@ -40,7 +40,7 @@ it('the words of etcd are told', async () => {
   });
 });
 
-it('what is not known to be harmless stays an inner error', async () => {
+it('an unknown error remains an internal error', async () => {
   const inner = new TypeError('secret detail');
   expect(await caught(inner)).toBe(inner);
 });

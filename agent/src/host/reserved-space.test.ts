@@ -17,7 +17,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true }));
 
-it('stays where there is room', async () => {
+it('the reserve file is kept if the disk has free space', async () => {
   expect(await ensureReserve(linuxFiles, path)).toBe(true);
   expect(statSync(path).size).toBe(256 * 1024);
   expect(await withReserve(linuxFiles, path, async () => 'written')).toEqual({
@@ -27,14 +27,14 @@ it('stays where there is room', async () => {
   expect(existsSync(path)).toBe(true);
 });
 
-it('is given up before anything is written where next to nothing is free', async () => {
+it('the reserve file is released before a write if the disk is almost full', async () => {
   await ensureReserve(linuxFiles, path);
   const files = { ...linuxFiles, freeBytes: async () => 4_096 };
   const there = await withReserve(files, path, async () => existsSync(path));
   expect(there).toEqual({ value: false, spent: true });
 });
 
-it('is given up where a write fails though bytes are free, as without inodes, and the write is done once more', async () => {
+it('the reserve file is released and the write retried if ENOSPC occurs despite free bytes', async () => {
   await ensureReserve(linuxFiles, path);
   let tries = 0;
   const write = async () => {
@@ -45,7 +45,7 @@ it('is given up where a write fails though bytes are free, as without inodes, an
   expect(tries).toBe(2);
 });
 
-it('a disk that is full without it is full', async () => {
+it('a write fails after one retry if the disk is full even without the reserve file', async () => {
   let tries = 0;
   const write = () => {
     tries += 1;
@@ -56,7 +56,7 @@ it('a disk that is full without it is full', async () => {
   expect(await ensureReserve({ ...linuxFiles, writeAtomic: () => Promise.reject(full) }, path)).toBe(false);
 });
 
-it('is given up for no other failure', async () => {
+it('the reserve file is not released for errors other than ENOSPC', async () => {
   await ensureReserve(linuxFiles, path);
   const denied = new FileError('write', '/x', 'EROFS', 'read-only file system');
   await expect(withReserve(linuxFiles, path, () => Promise.reject(denied))).rejects.toBe(denied);
@@ -65,7 +65,7 @@ it('is given up for no other failure', async () => {
   await expect(ensureReserve(files, path)).rejects.toBe(denied);
 });
 
-it('is given up for the journal of a repair, which would stand still otherwise', async () => {
+it('the reserve file is released so that the repair journal can be written', async () => {
   await ensureReserve(linuxFiles, path);
   const writeAtomic: typeof linuxFiles.writeAtomic = async (...written) => {
     if (existsSync(path)) throw full;

@@ -26,8 +26,8 @@ function prepare(): Promise<void> {
   return new Store(linuxFiles, pathsOf(config)).prepare();
 }
 
-describe('the state directory of an agent', () => {
-  it("is private, whether it is new, empty, or the agent's own already", async () => {
+describe('the state directory', () => {
+  it("gets mode 0700 if it is new or empty, and is accepted if it has the agent's files", async () => {
     await prepare();
     expect(modeOf(stateDir())).toBe('700');
     writeFileSync(join(stateDir(), 'join-token'), '');
@@ -38,14 +38,14 @@ describe('the state directory of an agent', () => {
     expect(modeOf(stateDir())).toBe('700');
   });
 
-  it('is taken again after a power cut in the very first write', async () => {
+  it('is accepted after a power failure during the first write', async () => {
     await prepare();
     writeFileSync(join(stateDir(), '.join-token.12.0123456789ab.etcd-agent-tmp'), '');
     await prepare();
   });
 
   it.each(['hello.c', '.bashrc', 'keys.txt'])(
-    'is refused where only %s is in it, and keeps its mode: it may be /tmp',
+    'is rejected and keeps its mode if it contains the unrelated file %s',
     async (name) => {
       mkdirSync(stateDir());
       chmodSync(stateDir(), 0o1777);
@@ -62,7 +62,7 @@ describe('the state directory of an agent', () => {
 });
 
 describe('the run directory', () => {
-  it('keeps the mode it has where it exists', async () => {
+  it('keeps its mode if it exists, and is otherwise created with mode 0755', async () => {
     mkdirSync(runDir());
     chmodSync(runDir(), 0o1777);
     await prepare();

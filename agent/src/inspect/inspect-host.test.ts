@@ -76,7 +76,7 @@ const reads = (path: string) => ({ environmentFiles: [{ path, isOptional: true }
 const values = ({ settings }: RunningEtcd) =>
   Object.fromEntries(settings.map(({ name, value }) => [name, value]));
 
-it('the runbook: flags and variables, a plaintext port, and a CA key that every user can read', async () => {
+it('inspects the runbook layout: flags and variables, a plaintext port and a world-readable CA key', async () => {
   write({
     '/etc/etcd/etcd.conf': `#[Member]
 ETCD_DATA_DIR="/var/lib/etcd/default.etcd"
@@ -104,7 +104,7 @@ ETCD_TRUSTED_CA_FILE="/etc/etcd/etcd-root-ca.pem"`,
   expect(found.listeners.map(({ url }) => url)).toContain('http://localhost:2379');
 });
 
-it('Kubespray: a private key directory, and an environment file that changed after the start', async () => {
+it('inspects the Kubespray layout: private keys and an environment file modified after startup', async () => {
   write({
     '/etc/etcd.env':
       'ETCD_PEER_TRUSTED_CA_FILE=/etc/ssl/etcd/ssl/ca.pem\nETCDCTL_KEY=/etc/ssl/etcd/ssl/admin-key.pem',
@@ -120,7 +120,7 @@ it('Kubespray: a private key directory, and an environment file that changed aft
   });
 });
 
-it("Debian's package: the environment file overrides the unit, and the default ports apply", async () => {
+it('inspects the Debian layout: the environment file overrides the unit, and default ports apply', async () => {
   write({ '/etc/default/etcd': 'ETCD_NAME=pg1\n' });
   const environment = 'DAEMON_ARGS= ETCD_NAME=host "ETCD_DATA_DIR=/var/lib/etcd/my data"';
   const found = await inspect('/usr/bin/etcd', { environment, ...reads('/etc/default/etcd') });
@@ -128,7 +128,7 @@ it("Debian's package: the environment file overrides the unit, and the default p
   expect(found.listeners.map(({ url }) => url)).toEqual(['http://localhost:2379', 'http://localhost:2380']);
 });
 
-it('Pigsty: YAML in a file named etcd.conf', async () => {
+it('inspects the Pigsty layout: YAML in a file named etcd.conf', async () => {
   write({
     '/etc/etcd/etcd.conf':
       'name: etcd-1\ndata-dir: /data/etcd\nquota-backend-bytes: 17179869184\nclient-transport-security:\n  trusted-ca-file: /etc/etcd/ca.crt\n',
@@ -161,7 +161,7 @@ it('does not assume defaults if the configuration file is unreadable', async () 
 });
 
 it.each([false, true])(
-  'kubeadm: a static pod with a mounted data directory (stacked: %s)',
+  'inspects the kubeadm layout: a static pod with a mounted data directory (stacked: %s)',
   async (isControlPlane) => {
     const manifest = '/etc/kubernetes/manifests/etcd.yaml';
     write({

@@ -127,19 +127,19 @@ const install = () =>
       if (error instanceof PowerCut) throw error;
     });
 
-describe.each(['apt', 'dnf'] as const)('an installation by %s', (manager) => {
+describe.each(['apt', 'dnf'] as const)('package installation with %s', (manager) => {
   beforeEach(() => {
     host = new Machine(mkdtempSync(join(tmpdir(), 'package-')), manager);
   });
 
-  it('masks, installs, disables, and takes its mask away', async () => {
+  it('masks the unit, installs the package, disables the unit and removes the mask', async () => {
     await install();
     expect(host).toMatchObject({ installed: true, enabled: false, masked: false });
     expect(await host.installer().unfinished()).toBe(false);
     expect(host.tried).toEqual(packageSteps(manager, false).map(({ name }) => name));
   });
 
-  it('is refused where an administrator’s unit stands in the place of a mask, and nothing is left of it', async () => {
+  it("is refused without side effects if an administrator's unit file prevents masking", async () => {
     host.ownUnit = '[Service]\nExecStart=/opt/etcd\n';
     await expect(host.installer().install()).rejects.toMatchObject({
       kind: 'refused',
@@ -149,7 +149,7 @@ describe.each(['apt', 'dnf'] as const)('an installation by %s', (manager) => {
     expect(await host.installer().unfinished()).toBe(false);
   });
 
-  it('that may still be at work stays masked until its end is known', async () => {
+  it('keeps the unit masked while the package manager may still be running', async () => {
     host.answer = 'doesNotEnd';
     await expect(host.installer().install()).rejects.toMatchObject({
       kind: 'failed',
@@ -162,13 +162,13 @@ describe.each(['apt', 'dnf'] as const)('an installation by %s', (manager) => {
     expect(host).toMatchObject({ installed: true, enabled: false, masked: false });
   });
 
-  it('leaves an operator’s own mask where it is', async () => {
+  it("preserves an operator's mask", async () => {
     host.masked = true;
     await install();
     expect(host).toMatchObject({ installed: true, masked: true });
   });
 
-  it('that finds no package leaves neither mask nor record', async () => {
+  it('leaves no mask or record if the package is not found', async () => {
     host.answer = 'fails';
     await expect(host.installer().install()).rejects.toMatchObject({
       kind: 'failed',
@@ -179,7 +179,7 @@ describe.each(['apt', 'dnf'] as const)('an installation by %s', (manager) => {
     expect(await host.installer().unfinished()).toBe(false);
   });
 
-  it('that was cut short does not disable the etcd of a member that has come by another way', async () => {
+  it('does not disable a member installed by other means after an interruption', async () => {
     // The power fails right after the record is written.
     host.cutAt = 2;
     await install().catch(() => {});
@@ -197,7 +197,7 @@ describe.each(['apt', 'dnf'] as const)('an installation by %s', (manager) => {
 
   // There are seven side effects. The extra cases verify that there are no more.
   it.each(Array.from({ length: 9 }, (_, index) => index + 1))(
-    'cut at its step %i is finished after the boot',
+    'recovers on reboot from a power failure at step %i',
     async (cutAt) => {
       host.cutAt = cutAt;
       await install().catch(() => {});

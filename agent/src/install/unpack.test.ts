@@ -56,8 +56,8 @@ const release: readonly Entry[] = [
   [{ name: 'etcd-v3.5.30-linux-amd64/etcdctl' }, 'ctl'],
 ];
 
-describe('an archive of etcd', () => {
-  it('gives the three programs, 0755, and nothing else that is in it', async () => {
+describe('an etcd archive', () => {
+  it('yields only the three binaries, with mode 0755', async () => {
     expect([...(await unpackEtcd(await archive(...release), into))].sort()).toEqual([
       'etcd',
       'etcdctl',
@@ -68,13 +68,13 @@ describe('an archive of etcd', () => {
     expect(statSync(join(into, 'etcd')).mode & 0o7777).toBe(0o755);
   });
 
-  it('may have no etcdutl, as those of 3.4 have not, and be flat', async () => {
+  it('may be flat and lack etcdutl, which etcd 3.4 does not ship', async () => {
     expect(
       await unpackEtcd(await archive([{ name: './etcd' }, 'x'], [{ name: 'etcdctl' }, 'y']), into),
     ).toEqual(['etcd', 'etcdctl']);
   });
 
-  it('made by GNU tar is read, long names included', async () => {
+  it('created by GNU tar is unpacked, including long names', async () => {
     const directory = join(home, 'etcd-'.padEnd(120, 'x'));
     mkdirSync(directory);
     writeFileSync(join(directory, 'etcd'), 'gnu');
@@ -84,13 +84,13 @@ describe('an archive of etcd', () => {
   });
 });
 
-describe('a hostile or wrong file', () => {
+describe('a malicious or invalid file', () => {
   it.each<[string, Entry[], RegExp]>([
-    ['climbs out', [[{ name: '../../usr/bin/etcd' }, 'x']], /unsafe path "\.\.\/\.\.\/usr/],
-    ['climbs out in the middle', [[{ name: 'a/../../etcd' }, 'x']], /unsafe path/],
+    ['has a path traversal', [[{ name: '../../usr/bin/etcd' }, 'x']], /unsafe path "\.\.\/\.\.\/usr/],
+    ['has a path traversal inside a path', [[{ name: 'a/../../etcd' }, 'x']], /unsafe path/],
     ['names an absolute path', [[{ name: '/usr/bin/etcd' }, 'x']], /unsafe path "\/usr/],
     [
-      'climbs out with what is passed over',
+      'has a path traversal in a skipped entry',
       [
         [{ name: 'etcd' }, 'x'],
         [{ name: '../README' }, 'x'],
@@ -106,7 +106,7 @@ describe('a hostile or wrong file', () => {
     ['has a device for etcd', [[{ name: 'etcd', type: 'character-device' }]], /a character-device, not/],
     ['has a pipe for etcdctl', [[{ name: 'etcd' }, 'x'], [{ name: 'etcdctl', type: 'fifo' }]], /a fifo, not/],
     [
-      'has two etcds',
+      'has two etcd binaries',
       [
         [{ name: 'a/etcd' }, 'x'],
         [{ name: 'b/etcd' }, 'y'],
@@ -115,17 +115,17 @@ describe('a hostile or wrong file', () => {
     ],
     ['has no etcd', [[{ name: 'etcdctl' }, 'x']], /no etcd binary/],
     ['is empty', [], /no etcd binary/],
-  ])('that %s is refused', async (_what, entries, why) => {
+  ])('that %s is rejected', async (_what, entries, why) => {
     expect(await refusal(await archive(...entries))).toMatch(why);
   });
 
-  it('with a program above the bound is refused by its header, before a byte of it is written', async () => {
+  it('with an oversized binary is rejected from its header, before anything is written', async () => {
     const path = await archive([{ name: 'etcd' }, 'x'.repeat(2_000)]);
     expect(await refusal(path, { ...unpackLimits, programBytesMax: 1_999 })).toMatch(/2000 bytes.*1999/);
     expect(readdirSync(into)).toEqual([]);
   });
 
-  it('that unpacks to more than the bound, a bomb, is given up on the way', async () => {
+  it('that decompresses beyond the size limit is rejected', async () => {
     const path = await archive([{ name: 'README' }, '\0'.repeat(5_000_000)], [{ name: 'etcd' }, 'x']);
     expect(statSync(path).size).toBeLessThan(20_000);
     expect(await refusal(path, { ...unpackLimits, archiveBytesMax: 1_000_000 })).toMatch(
@@ -133,7 +133,7 @@ describe('a hostile or wrong file', () => {
     );
   });
 
-  it('with too many entries is given up', async () => {
+  it('with too many entries is rejected', async () => {
     const many = Array.from({ length: 30 }, (_, index): Entry => [{ name: `doc/${index}` }, '']);
     expect(await refusal(await archive(...many), { ...unpackLimits, entriesMax: 20 })).toMatch(
       /more than 20 entries/,
@@ -141,15 +141,15 @@ describe('a hostile or wrong file', () => {
   });
 
   it.each([
-    ['nothing', ''],
+    ['zero bytes long', ''],
     ['a web page', '<!DOCTYPE html><title>404</title>'],
     ['a zip', 'PK\u0003\u0004 something'],
     ['a script', '#!/bin/sh\nexit 0\n'],
-  ])('that is %s is refused', async (_what, text) => {
+  ])('that is %s is rejected', async (_what, text) => {
     expect(await refusal(file(Buffer.from(text)))).toMatch(/neither a \.tar\.gz nor a Linux binary/);
   });
 
-  it('cut anywhere, or with a byte changed, is refused or gives the programs as they were', async () => {
+  it('that is truncated or has a corrupt byte is rejected or yields an intact etcd binary', async () => {
     const whole = readFileSync(await archive(...release));
     await fc.assert(
       fc.asyncProperty(
@@ -173,14 +173,14 @@ describe('a hostile or wrong file', () => {
   });
 });
 
-describe('a bare program', () => {
-  it('is taken for etcd, and its architecture read from its head', async () => {
+describe('a standalone binary', () => {
+  it('is unpacked as etcd, and its architecture is read from the ELF header', async () => {
     const node = readFileSync(process.execPath).subarray(0, 4_096);
     expect(await unpackEtcd(file(node), into)).toEqual(['etcd']);
     expect(elfArchitecture(readFileSync(join(into, 'etcd')))).toBe(process.arch);
   });
 
-  it('of another processor is known as such', () => {
+  it('for another architecture is identified from its ELF header', () => {
     const head = Buffer.alloc(20);
     head.write('\x7fELF\x02\x01', 'latin1');
     head.writeUInt16LE(0xb7, 18);

@@ -3,7 +3,7 @@ import { incomingTo } from './client-connections.js';
 
 const etcdUid = 998;
 
-/** Both ends of a local connection to port 2379. */
+/** Both sockets of a local connection to port 2379. */
 function pair(address: string, port: number, uid: number) {
   const [server, client] = [
     { address, port: 2379 },

@@ -74,8 +74,8 @@ beforeEach(async () => {
 });
 afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
-describe('whose a data dir is', () => {
-  it('missing, empty, and an empty file system are told apart from foreign data', async () => {
+describe('data directory classification', () => {
+  it('distinguishes a missing directory, an empty one and an empty file system from foreign data', async () => {
     expect(await judge()).toEqual({ kind: 'missing' });
     mkdirSync(dataDir());
     expect(await judge()).toEqual({ kind: 'empty' });
@@ -89,14 +89,14 @@ describe('whose a data dir is', () => {
     ['member is a link to a disk that is not mounted', 'member', '/nowhere/member'],
     ['the WAL is a link to a disk that is not mounted', 'member/wal', '/nowhere/wal'],
     ['the WAL is a link to an empty mount point', 'member/wal', '../empty'],
-  ])('%s: not the same as no data', async (_what, link, target) => {
+  ])('reports unknown rather than empty if %s', async (_what, link, target) => {
     mkdirSync(join(dataDir(), link, '..'), { recursive: true });
     mkdirSync(join(dataDir(), '..', 'empty'));
     symlinkSync(target === '../empty' ? join(dataDir(), '..', 'empty') : target, join(dataDir(), link));
     expect(await judge()).toEqual({ kind: 'unknown', why: expect.stringContaining(link) });
   });
 
-  it('a directory that this user may not look into is not one without data', async () => {
+  it('fails with EACCES instead of reporting no WAL if the directory is inaccessible', async () => {
     mkdirSync(join(dataDir(), 'member'), { recursive: true });
     // Root bypasses permissions, so simulate the error that another user would get.
     const stat: typeof linuxFiles.stat = async (path) =>
@@ -107,18 +107,18 @@ describe('whose a data dir is', () => {
     });
   });
 
-  it('a file in its place is foreign', async () => {
+  it('treats a regular file at the path as foreign', async () => {
     writeFileSync(dataDir(), '');
     expect(await judge()).toMatchObject({ kind: 'foreign' });
   });
 
-  it('what etcd leaves before its first WAL record is ours, in the directory that was claimed', async () => {
+  it('treats a claimed directory without a WAL as ours', async () => {
     await claimDataDir(host, spec(), undefined);
     mkdirSync(join(dataDir(), 'member', 'snap'), { recursive: true });
     expect(await judge()).toMatchObject({ kind: 'ours', bootstrapId, wal: { kind: 'none' } });
   });
 
-  it('another directory at the same path is not the one that was claimed', async () => {
+  it('treats a different directory at the claimed path as foreign', async () => {
     await claimDataDir(host, spec(), undefined);
     // Rename instead of deleting, so that the new directory cannot reuse the inode.
     renameSync(dataDir(), join(dir, 'held'));
@@ -127,7 +127,7 @@ describe('whose a data dir is', () => {
     expect(await judge()).toMatchObject({ kind: 'foreign' });
   });
 
-  it('a WAL that cannot be read is foreign where nothing was claimed', async () => {
+  it('treats an unreadable WAL in an unclaimed directory as foreign', async () => {
     const wal = join(dataDir(), 'member', 'wal');
     mkdirSync(wal, { recursive: true });
     writeFileSync(join(wal, '0000000000000000-0000000000000000.wal'), 'not a WAL');
@@ -135,8 +135,8 @@ describe('whose a data dir is', () => {
   });
 });
 
-describe('claiming', () => {
-  it('makes the directory private and is repeatable', async () => {
+describe('claiming a data directory', () => {
+  it('sets mode 0700 and is idempotent', async () => {
     await claimDataDir(host, spec(), undefined);
     await claimDataDir(host, spec(), undefined);
     expect(await host.store.dataDirRecord()).toMatchObject({
@@ -147,7 +147,7 @@ describe('claiming', () => {
     expect(await linuxFiles.stat(dataDir())).toMatchObject({ mode: 0o700 });
   });
 
-  it('refuses a directory with anything in it, and leaves that alone', async () => {
+  it('rejects a non-empty directory and leaves it untouched', async () => {
     mkdirSync(dataDir());
     writeFileSync(join(dataDir(), 'precious'), 'kept');
     await expect(claimDataDir(host, spec(), undefined)).rejects.toMatchObject({
@@ -159,8 +159,8 @@ describe('claiming', () => {
   });
 });
 
-describe('starting', () => {
-  it('is refused where the data dir has had a WAL and has none now, even in the same directory', async () => {
+describe('starting etcd', () => {
+  it('is refused if the data directory has lost its WAL', async () => {
     await host.store.saveSpec(spec());
     await claimDataDir(host, spec(), undefined);
     const record = (await host.store.dataDirRecord())!;
@@ -173,7 +173,7 @@ describe('starting', () => {
     expect(await linuxFiles.exists(host.paths.firstStartPermit)).toBe(false);
   });
 
-  it('is refused for another bootstrap than the one of the spec', async () => {
+  it("is refused if the bootstrap ID differs from the spec's", async () => {
     await host.store.saveSpec(spec());
     await expect(startEtcd(host, otherBootstrapId)).rejects.toMatchObject({
       kind: 'refused',
@@ -183,7 +183,7 @@ describe('starting', () => {
     expect(started).toBe(0);
   });
 
-  it('on an empty dir claims it and writes a permit with the member id before the start', async () => {
+  it('on an empty directory claims it and writes a first-start permit with the member ID', async () => {
     await host.store.saveSpec(spec());
     await startEtcd(host, bootstrapId);
     expect(started).toBe(1);
@@ -196,7 +196,7 @@ describe('starting', () => {
   });
 });
 
-describe('moving aside', () => {
+describe('quarantining a data directory', () => {
   it('moves the claimed directory to a sibling and deletes nothing', async () => {
     await host.store.saveSpec(spec());
     await claimDataDir(host, spec(), undefined);
@@ -206,7 +206,7 @@ describe('moving aside', () => {
     expect(readdirSync(dir)).not.toContain('data');
   });
 
-  it('is refused for data of another bootstrap, and for data of nobody', async () => {
+  it('is refused for data from another bootstrap and for unclaimed data', async () => {
     await host.store.saveSpec(spec());
     await claimDataDir(host, spec(), undefined);
     writeFileSync(join(dataDir(), 'something'), 'kept');
@@ -224,7 +224,7 @@ describe('moving aside', () => {
     expect(readFileSync(join(dataDir(), 'something'), 'utf8')).toBe('kept');
   });
 
-  it('ends every empty start of that bootstrap on this host, also where the data was already gone', async () => {
+  it('blocks further empty starts for that bootstrap, even if the data was already gone', async () => {
     await host.store.saveSpec(spec());
     await claimDataDir(host, spec(), undefined);
     writeFileSync(join(dataDir(), 'something'), 'kept');
@@ -236,7 +236,7 @@ describe('moving aside', () => {
     expect(started).toBe(0);
   });
 
-  it('goes on where a power cut left data in a directory that was being moved aside', async () => {
+  it('resumes after a power failure', async () => {
     await host.store.saveSpec(spec());
     await claimDataDir(host, spec(), undefined);
     writeFileSync(join(dataDir(), 'something'), 'kept');
@@ -247,7 +247,7 @@ describe('moving aside', () => {
     expect(readFileSync(join(movedTo!, 'something'), 'utf8')).toBe('kept');
   });
 
-  it('has nothing to do where there is no directory', async () => {
+  it('does nothing if the directory does not exist', async () => {
     expect(await quarantineDataDir(host, dataDir(), bootstrapId)).toBeNull();
   });
 });

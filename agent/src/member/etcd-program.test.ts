@@ -5,7 +5,7 @@ import { systemClock } from '@etcd-agent/platform';
 import { expect, onTestFinished, test } from 'vitest';
 import { versionAt } from './etcd-program.js';
 
-test('another program of the same size and time is another version', async () => {
+test('detects the new version of a replaced binary that has the same size and mtime', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'etcd-program-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const path = join(directory, 'etcd');

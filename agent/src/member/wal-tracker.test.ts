@@ -37,7 +37,7 @@ function world() {
   return { host, clearance, dataDir, wal, marked, serving: { pid: 1, dataDir, memberId } };
 }
 
-test('the clearance follows the log of the etcd that serves, and is not made again once it was taken away', async () => {
+test('the disk verification record tracks the WAL of a serving etcd and is not recreated once deleted', async () => {
   const { host, clearance, wal, marked, serving } = world();
   const log = new WalTracker(host);
   await log.follow(serving);
@@ -51,7 +51,7 @@ test('the clearance follows the log of the etcd that serves, and is not made aga
   expect(await log.isCut(serving.dataDir, memberId, false)).toBe(false);
 });
 
-test('a log that rests is only looked at, and read again as soon as somebody writes', async () => {
+test('an idle WAL is not read again until it is written to', async () => {
   const { host, wal, marked, serving } = world();
   // Advance the clock so that no file counts as recently modified.
   const clock = { ...systemClock, now: () => new Date(Date.now() + 60_000) };
@@ -74,7 +74,7 @@ test('a log that rests is only looked at, and read again as soon as somebody wri
   expect(await marked()).toMatchObject({ offset: 'the beginning and what was acknowledged'.length - 16 });
 });
 
-test('a full disk keeps the mark that there is, and nobody from looking at the host', async () => {
+test('a full disk preserves the existing WAL mark and does not fail the poll', async () => {
   const { host, wal, marked, serving } = world();
   await new WalTracker(host).follow(serving);
   const before = await marked();
@@ -84,7 +84,7 @@ test('a full disk keeps the mark that there is, and nobody from looking at the h
   expect(await marked()).toEqual(before);
 });
 
-test('another log under a running etcd does not become the one that it may be started on', async () => {
+test('a WAL truncated under a running etcd is detected and does not update the WAL mark', async () => {
   const { host, clearance, wal, serving } = world();
   const log = new WalTracker(host);
   appendFileSync(wal, ' and what was acknowledged');
@@ -102,7 +102,7 @@ test('another log under a running etcd does not become the one that it may be st
   expect(next.hasForgotten(memberId)).toBe(false);
 });
 
-test('a log that is damaged under a running etcd is not what its next start is compared with, not by the next agent either', async () => {
+test('a WAL corrupted under a running etcd does not update the WAL mark, even after an agent restart', async () => {
   const { host, clearance, wal, serving } = world();
   appendFileSync(wal, ' and what was acknowledged');
   const log = new WalTracker(host);
@@ -120,7 +120,7 @@ test('a log that is damaged under a running etcd is not what its next start is c
   expect(next.hasForgotten(memberId)).toBe(false);
 });
 
-test('an etcd that cuts its log off as it starts again is known to have forgotten, until it is cleared again', async () => {
+test('an etcd that truncates its WAL on restart is flagged as having lost entries until it is approved', async () => {
   const { host, clearance, wal, serving } = world();
   const log = new WalTracker(host);
   appendFileSync(wal, ' and what was acknowledged');
@@ -136,7 +136,7 @@ test('an etcd that cuts its log off as it starts again is known to have forgotte
   expect(await log.isCut(serving.dataDir, memberId, false)).toBe(false);
 });
 
-test('an agent that begins after etcd has started again and cut its log off knows that it has forgotten', async () => {
+test('a new agent detects that etcd restarted and truncated its WAL in the meantime', async () => {
   const { host, wal, serving } = world();
   appendFileSync(wal, ' and what was acknowledged');
   await new WalTracker(host).follow(serving);
@@ -148,7 +148,7 @@ test('an agent that begins after etcd has started again and cut its log off know
   expect(next.hasForgotten(memberId)).toBe(true);
 });
 
-test('what was seen before a boot does not count after it: a power cut takes what etcd had not synced yet', async () => {
+test('a WAL mark from before a reboot is ignored, because a power failure discards unsynced writes', async () => {
   const { host, wal, serving } = world();
   appendFileSync(wal, ' and what was never synced');
   await new WalTracker(host).follow(serving);
@@ -161,7 +161,7 @@ test('what was seen before a boot does not count after it: a power cut takes wha
   expect(await next.isCut(serving.dataDir, memberId, false)).toBe(false);
 });
 
-test('an agent that begins after the clearance was taken away knows all the same that the log was cut', async () => {
+test('a new agent detects a truncated WAL even if the disk verification record was deleted', async () => {
   const { host, clearance, wal, serving } = world();
   const log = new WalTracker(host);
   appendFileSync(wal, ' and what was acknowledged');

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { boundedRead } from './bounded-read.js';
 import { PlannedChanges } from './planned-changes.js';
 
-/** Every sleep ends after the pending promises have settled. */
+/** Every sleep resolves after the pending promises have settled. */
 function fakeClock() {
   const clock = {
     nowMs: 0,
@@ -34,7 +34,7 @@ test('a failed read is retried', async () => {
   expect([await get(), await get()]).toEqual([undefined, 'second']);
 });
 
-test('a planned change lasts until every lease has ended or expired', () => {
+test('a planned change stays active until every lease is released or expires', () => {
   const clock = fakeClock();
   const changes = new PlannedChanges(clock);
   changes.announce('killed', 30);

@@ -40,7 +40,7 @@ async function relayTo(etcd: RequestListener, msMax = 60_000) {
   };
 }
 
-test('only the accepted formats are passed on, over one connection', async () => {
+test('the relay forwards the Accept header but no cookie or path, and reuses one connection', async () => {
   const sockets = new Set<unknown>();
   const scrape = await relayTo(({ url, headers, socket }, response) => {
     sockets.add(socket);
@@ -51,7 +51,7 @@ test('only the accepted formats are passed on, over one connection', async () =>
   expect(sockets.size).toBe(1);
 });
 
-test('an error, a closed connection and silence become gateway errors', async () => {
+test('an HTTP error, a closed connection and a timeout become gateway errors', async () => {
   const failing = await relayTo((_, response) => response.writeHead(500).end());
   const closing = await relayTo(({ socket }) => socket.destroy());
   const hanging = await relayTo(() => {}, 50);

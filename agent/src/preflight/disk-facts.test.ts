@@ -12,11 +12,11 @@ function host() {
 }
 
 it.each([
-  ['the state of the agent', (home: string) => join(home, 'etcd-agent')],
-  ['a directory in it', (home: string) => join(home, 'etcd-agent', 'etcd', 'data')],
-  ['its configuration', () => '/etc/etcd-agent'],
-  ['a directory in that', () => '/etc/etcd-agent/data'],
-])('in %s, which a purge removes, no data may lie', async (_what, dataDir) => {
+  ['the state directory', (home: string) => join(home, 'etcd-agent')],
+  ['a subdirectory of the state directory', (home: string) => join(home, 'etcd-agent', 'etcd', 'data')],
+  ['the configuration directory', () => '/etc/etcd-agent'],
+  ['a subdirectory of the configuration directory', () => '/etc/etcd-agent/data'],
+])('rejects a data directory in %s, which a package purge deletes', async (_what, dataDir) => {
   const { home, ...here } = host();
   expect(await diskFacts(here, dataDir(home))).toEqual({
     kind: 'failed',
@@ -26,7 +26,7 @@ it.each([
   expect(readdirSync(home)).toEqual([]);
 });
 
-it('beside them it may, and nothing is left of the measuring', async () => {
+it('accepts a sibling of the state directory and leaves no measurement files behind', async () => {
   const { home, ...here } = host();
   expect(await diskFacts(here, join(home, 'etcd-agent.data'))).toMatchObject({ kind: 'measured' });
   expect(readdirSync(home)).toEqual([]);

@@ -83,7 +83,7 @@ async function certify(): Promise<void> {
   await installCertificates(host, { etcdCa: ca, etcd: await leaf(etcd), peerCa: ca, peer: await leaf(peer) });
 }
 
-it('keys and certificates that are there and fit are intact; a key that goes is lost until it is certified again', async () => {
+it('files are reported as lost from the deletion of a key until certificates are reissued', async () => {
   await certify();
   await installConf(host, spec, 'existing');
   expect(await viewFiles(host, spec)).toEqual({ kind: 'intact' });
@@ -99,14 +99,14 @@ it('keys and certificates that are there and fit are intact; a key that goes is 
   expect(await viewFiles(host, spec)).toEqual({ kind: 'intact' });
 });
 
-it('a file of etcd that is gone is damaged: the agent writes it anew by itself', async () => {
+it('a deleted etcd file that the agent can restore is reported as damaged', async () => {
   await certify();
   await installConf(host, spec, 'existing');
   rmSync(host.paths.peerKey);
   expect(await viewFiles(host, spec)).toEqual({ kind: 'damaged', which: [host.paths.peerKey] });
 });
 
-it('etcd.conf is for the etcd that is installed now, whichever there was when the spec was made', async () => {
+it('etcd.conf follows the installed etcd version, not the version in the spec', async () => {
   await certify();
   await installConf(host, spec, 'existing');
   expect(readFileSync(host.paths.etcdConf, 'utf8')).not.toContain('ETCD_FEATURE_GATES');
@@ -118,7 +118,7 @@ it('etcd.conf is for the etcd that is installed now, whichever there was when th
 });
 
 it.each(['keys', 'copies'])(
-  'a file under %s that a disk has spoiled is lost, not an error at each look',
+  "a corrupt file among the agent's %s is reported as lost instead of failing every poll",
   async (where) => {
     await certify();
     await installConf(host, spec, 'existing');
@@ -135,6 +135,6 @@ it.each(['keys', 'copies'])(
   },
 );
 
-it('before there is a spec nobody can tell', async () => {
+it('the file status is unknown until there is a spec', async () => {
   expect(await viewFiles(host, undefined)).toMatchObject({ kind: 'unknown' });
 });

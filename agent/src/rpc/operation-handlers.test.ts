@@ -26,7 +26,7 @@ function slowAgent() {
   return { place, release, looks: () => looks };
 }
 
-it('asked twice for one data dir, an agent makes one and gives both the same answer', async () => {
+it('concurrent operation.place calls for the same operation run once and share the result', async () => {
   const { place, release, looks } = slowAgent();
   const asked = [place('one'), place('one')];
   const ended = Promise.allSettled(asked);
@@ -36,10 +36,10 @@ it('asked twice for one data dir, an agent makes one and gives both the same ans
   expect(second).toEqual(first);
   expect(looks()).toBe(1);
   await place('one').catch(() => {});
-  expect(looks(), 'and begins anew once that has ended').toBe(2);
+  expect(looks(), 'a later call runs again').toBe(2);
 });
 
-it('asked for another one meanwhile, it says which it is at', async () => {
+it('operation.place for another operation fails as busy and names the running one', async () => {
   const { place, release } = slowAgent();
   const first = place('one').catch(() => {});
   await expect(place('two')).rejects.toMatchObject({

@@ -43,7 +43,7 @@ async function call(method: Method, params: object, seen: ObservedState | undefi
 it.each([
   [false, 'not replaced'],
   [true, 'would not be replaced'],
-])('a replacement that a guard refuses (dry run: %s)', async (dryRun, what) => {
+])('a replacement refused by a guard is recorded with the reason (dry run: %s)', async (dryRun, what) => {
   const seen = observed({ cluster: cluster([0, 1, 2], [0]) });
   const { answer, events } = await call('member.replace', { dryRun, by: 'ann' }, seen);
   expect(answer).toMatchObject({ accepted: false });
@@ -59,7 +59,7 @@ it.each([
   ]);
 });
 
-it('a replacement that the guards allow is one event, and a dry run of it none', async () => {
+it('an accepted replacement records one event, and its dry run records none', async () => {
   const seen = observed({ cluster: cluster([0, 1, 2], [0, 1, 2]) });
   expect((await call('member.replace', { dryRun: true, by: 'ann' }, seen)).events).toEqual([]);
   const { events } = await call('member.replace', { dryRun: false, by: 'ann' }, seen);
@@ -97,7 +97,7 @@ it.each<[Method, object, string, string]>([
     'etcd.start',
     'refused a request from coordinator: this node has not received its configuration for bootstrap x',
   ],
-])('%s that is refused with a fault', async (method, params, rule, text) => {
+])('a refused %s call is recorded with the requester', async (method, params, rule, text) => {
   const { answer, events } = await call(method, params, undefined);
   expect(answer).toMatchObject({ kind: 'refused' });
   expect(events).toEqual([
@@ -105,7 +105,7 @@ it.each<[Method, object, string, string]>([
   ]);
 });
 
-it('what failed is no refusal', async () => {
+it('a call that fails is not recorded as a refusal', async () => {
   const { events } = await call('etcd.quarantine', { bootstrapId: 'x' }, undefined);
   expect(events).toEqual([]);
 });

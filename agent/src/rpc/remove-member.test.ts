@@ -74,14 +74,14 @@ function world({ answers = [], holders = [], looks = [whole], sleepsAfter }: Wor
   return { run, told, evidences, seen: () => ({ sent, nowMs }) };
 }
 
-it('it is removed, and that is written down', async () => {
+it('removes the member and records an event', async () => {
   const { run, told, seen } = world({});
   expect(await run()).toMatchObject({ removed: true, guards: [{ guard: 'quorum', ok: true }] });
   expect(told).toEqual([`operator removeMember: member ${id(1)} removed by ann`]);
   expect(seen()).toEqual({ sent: 1, nowMs: 0 });
 });
 
-it('a dry run, and a guard that says no, send nothing', async () => {
+it('sends no removal on a dry run or if a guard fails', async () => {
   const dry = world({});
   expect(await dry.run(true)).toMatchObject({ removed: false });
   const refused = world({ looks: [cluster([0, 1, 2], [0])] });
@@ -92,7 +92,7 @@ it('a dry run, and a guard that says no, send nothing', async () => {
 it.each([
   [false, 'not removed'],
   [true, 'would not be removed'],
-])('what the first guard refuses is written down, with the numbers (dry run: %s)', async (dryRun, what) => {
+])('records a quorum guard refusal with the voter counts (dry run: %s)', async (dryRun, what) => {
   const { run, told, evidences } = world({ looks: [cluster([0, 1, 2], [0])] });
   await run(dryRun);
   const reason = '1 of 3 voters healthy without this member, 2 needed';
@@ -102,13 +102,13 @@ it.each([
   expect(evidences).toEqual([{ by: 'ann', quorum: reason }]);
 });
 
-it('where members have to settle first, it is sent again', async () => {
+it('retries while etcd reports an unhealthy cluster', async () => {
   const { run, seen } = world({ answers: [unsettled, unsettled] });
   expect(await run()).toMatchObject({ removed: true });
   expect(seen()).toEqual({ sent: 3, nowMs: 1_000 });
 });
 
-it('for some seconds, and then etcd is quoted', async () => {
+it("stops retrying after 8 s and reports etcd's error", async () => {
   const { run, told, seen } = world({ answers: Array.from({ length: 100 }, () => unsettled) });
   const { removed, guards } = await run();
   expect([removed, guards.at(-1)]).toEqual([
@@ -123,7 +123,7 @@ it('for some seconds, and then etcd is quoted', async () => {
   ]);
 });
 
-it('what etcd refuses for good is not sent again', async () => {
+it('does not retry a permanent error', async () => {
   const { run, seen } = world({
     answers: [new EtcdError('permissionDenied', 'https://x', 'permission denied')],
   });
@@ -131,7 +131,7 @@ it('what etcd refuses for good is not sent again', async () => {
   expect(seen().sent).toBe(1);
 });
 
-it('another that holds the lock for a moment is waited for, and so is a list that cannot be read', async () => {
+it('waits for a briefly held lock and for a temporarily unreadable member list', async () => {
   const locked = world({ holders: ['etcd0'] });
   expect(await locked.run()).toMatchObject({ removed: true });
   const unread: ClusterFacts = { kind: 'unknown', why: 'no leader', answering: 1 };
@@ -139,13 +139,13 @@ it('another that holds the lock for a moment is waited for, and so is a list tha
   expect(await unreadable.run()).toMatchObject({ removed: true });
 });
 
-it('one that is gone when it is looked for again has been removed', async () => {
+it('reports success if the member is already gone before a retry', async () => {
   const { run, told, seen } = world({ answers: [unsettled], looks: [whole, whole, whole, without] });
   expect(await run()).toMatchObject({ removed: true });
   expect([seen().sent, told.length]).toEqual([1, 1]);
 });
 
-it('nothing is sent by what was seen before the agent slept', async () => {
+it('sends no removal based on an observation from before the agent was suspended', async () => {
   const { run, seen } = world({ sleepsAfter: 2 });
   expect(await run()).toMatchObject({
     removed: false,
@@ -154,7 +154,7 @@ it('nothing is sent by what was seen before the agent slept', async () => {
   expect(seen().sent).toBe(0);
 });
 
-it('what is not in the list, or not to be read, is refused before anything', async () => {
+it('refuses if the member is not listed or the member list is unreadable', async () => {
   await expect(world({ looks: [without] }).run()).rejects.toMatchObject({
     kind: 'refused',
     message: expect.stringContaining(id(1)),

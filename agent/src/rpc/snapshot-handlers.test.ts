@@ -22,7 +22,7 @@ async function removed(hold: object | undefined): Promise<boolean> {
   return gone;
 }
 
-it('no snapshot is removed under a restore that has not ended, since it goes on from one', async () => {
+it('no snapshot is removed during an unfinished restore, which may need it to resume', async () => {
   expect(await removed({ id: 'o', kind: 'restore', command: 'coordinator restore --resume' })).toBe(false);
   expect(await removed(undefined)).toBe(true);
 });

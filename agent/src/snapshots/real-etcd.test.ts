@@ -44,7 +44,7 @@ function hostWith(version: string, home: string): AgentHost {
   } as unknown as AgentHost;
 }
 
-/** By when an etcd that was started serves: long after it listens, where the machine is busy. */
+/** Timeout for a started etcd to become healthy. On a busy machine, that can be long after it starts listening. */
 const healthyMsMax = 60_000;
 
 class Source {
@@ -66,10 +66,10 @@ class Source {
       { stdio: 'ignore' },
     );
     this.child = child;
-    let last: unknown = new Error('nothing listens');
+    let last: unknown = new Error('etcd is not listening');
     for (const endMs = performance.now() + healthyMsMax; ; await systemClock.sleep(50)) {
       if (child.exitCode !== null || child.signalCode !== null)
-        throw new Error(`etcd ${this.version} has ended by itself: ${child.exitCode ?? child.signalCode}`);
+        throw new Error(`etcd ${this.version} exited unexpectedly: ${child.exitCode ?? child.signalCode}`);
       if (await acceptsConnections('127.0.0.1', client, 500)) {
         try {
           this.ctl('endpoint', 'health');
@@ -162,14 +162,14 @@ describe.each(versions)('a snapshot of etcd %s', (version) => {
   });
   afterAll(() => rmSync(home, { recursive: true }));
 
-  it('restored on trial has the keys, the revision and the hash of the member it was taken from', async () => {
+  it("matches the source member's keys, revision and hash in a test restore", async () => {
     const content = await testRestore(host, trial(file));
     expect(content).toMatchObject({ ...was, keys: 6, compactRevision: '-1' });
     expect(existsSync(join(home, 'trial'))).toBe(false);
     expect(await processesWithArgument(`--data-dir=${join(home, 'trial')}`)).toEqual([]);
   });
 
-  it('is restored on trial by every newer minor, with the same keys', async () => {
+  it('passes a test restore with the same keys on every newer minor version', async () => {
     for (const newer of versions.filter((each) => each > version))
       expect(await testRestore(hostWith(newer, home), trial(file)), newer).toMatchObject({
         revision: was.revision,
@@ -177,7 +177,7 @@ describe.each(versions)('a snapshot of etcd %s', (version) => {
       });
   });
 
-  it('saved after a compaction to the newest revision, as on a cluster that rests, is tried all the same', async () => {
+  it('passes a test restore if it was saved after a compaction to the latest revision', async () => {
     await source.start();
     const { revision } = source.state();
     source.ctl('compact', revision);
@@ -189,7 +189,7 @@ describe.each(versions)('a snapshot of etcd %s', (version) => {
     expect(content).toMatchObject({ ...now, revision, keys: 6, compactRevision: revision });
   });
 
-  it('is made of data that lies aside, with the end of its log that was in no database yet', async () => {
+  it('created from quarantined data includes WAL entries that were not yet in the database', async () => {
     await source.start();
     for (let each = 0; each < 20; each += 1) await source.call('kv/put', { key: 'bmV3', value: 'bmV3' });
     const now = source.state();
@@ -205,7 +205,7 @@ describe.each(versions)('a snapshot of etcd %s', (version) => {
     await source.stop();
   });
 
-  it('restored for good, serves what any history has left: keys, values, revisions, leases', async () => {
+  it('preserves the keys, values, revisions and leases of a random history in a full restore', async () => {
     await source.start();
     const bytes = fc
       .uint8Array({ minLength: 1, maxLength: 40 })
@@ -244,14 +244,14 @@ describe.each(versions)('a snapshot of etcd %s', (version) => {
     }
   });
 
-  it('with one byte changed, or cut short, is refused and leaves nothing', async () => {
+  it('is rejected without leftover files if it is corrupt or truncated', async () => {
     const bytes = readFileSync(file);
     const damaged = join(home, 'damaged.db');
     const store = new SnapshotStore(linuxFiles, home);
     for (const [what, wrong] of [
       ['a byte changed', Buffer.from(bytes.map((byte, at) => (at === 9_000 ? byte ^ 1 : byte)))],
-      ['cut', bytes.subarray(0, bytes.length - 512)],
-      ['cut in a block', bytes.subarray(0, bytes.length - 100)],
+      ['truncated', bytes.subarray(0, bytes.length - 512)],
+      ['truncated within a block', bytes.subarray(0, bytes.length - 100)],
     ] as const) {
       writeFileSync(damaged, wrong);
       await expect(store.verify(damaged), what).rejects.toThrow(/damaged or truncated/);
@@ -263,7 +263,7 @@ describe.each(versions)('a snapshot of etcd %s', (version) => {
     }
   });
 
-  it('is restored in one piece, for the member that is named, and over nothing', async () => {
+  it('is restored atomically, never overwrites a directory, and needs 3.5 for a revision bump', async () => {
     const dataDir = join(home, 'restored');
     const order = {
       file,
@@ -288,7 +288,7 @@ describe.each(versions)('a snapshot of etcd %s', (version) => {
     else await expect(raised).rejects.toThrow(/cannot bump the revision/);
   });
 
-  it('whose trial was cut short by the end of the agent is cleared away, its etcd with it', async () => {
+  it('has its leftover directory and etcd process removed after an interrupted test restore', async () => {
     const directory = join(home, 'trial');
     const dataDir = join(directory, 'data');
     copyFileSync(file, join(home, 'again.db'));

@@ -13,7 +13,9 @@ const specOf = (bootstrapId: string, ...previous: string[]) =>
     snapshots: {},
   }) as MemberSpec;
 
-/** Returns a function that starts an agent with a spec and snapshots, and lists the snapshots that count. */
+/**
+ * Returns a function that starts an agent with a spec and snapshots, and lists the snapshots that are not discarded.
+ */
 function agentHost() {
   const stateDir = mkdtempSync(join(tmpdir(), 'history-'));
   onTestFinished(() => rmSync(stateDir, { recursive: true }));
@@ -25,7 +27,7 @@ function agentHost() {
   };
 }
 
-test('a restore discards the earlier snapshots at once, and an agent restart changes nothing', async () => {
+test('a restore discards earlier snapshots immediately, and they stay discarded after an agent restart', async () => {
   const start = agentHost();
   const { history } = await start(specOf('A'), ['a1']);
   expect(history.observe(specOf('A'))).toBe(false);
@@ -36,13 +38,13 @@ test('a restore discards the earlier snapshots at once, and an agent restart cha
   expect((await start(specOf('B', 'A'), ['a1', 'b1'])).current).toEqual(['b1']);
 });
 
-test('an undo that reinstates the bootstrap ID discards them too, even if the agent missed the restore', async () => {
+test('an undo that reinstates the bootstrap ID discards earlier snapshots, even if the restore was missed', async () => {
   const start = agentHost();
   await start(specOf('A'), ['a1']);
   expect((await start(specOf('A', 'B'), ['a1'], 'A')).current).toEqual([]);
 });
 
-test('after an agent upgrade, the snapshots count only if they are of the current incarnation', async () => {
+test('after an agent upgrade, snapshots count only if they belong to the current incarnation', async () => {
   expect((await agentHost()(specOf('B', 'A'), ['b1'], 'B')).current).toEqual(['b1']);
   expect((await agentHost()(specOf('B', 'A'), ['a1'], 'A')).current).toEqual([]);
 });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { copyMember } from './snapshot-quarantine.js';
 
-test('a log on a disk of its own, to which a link leads, is copied: what is done to the copy does not reach it', async () => {
+test('a symlinked WAL on a separate disk is copied, so that writes to the copy do not affect it', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'aside-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const [aside, copy, logDisk] = ['aside', 'copy', 'log-disk'].map((name) => join(dir, name)) as [

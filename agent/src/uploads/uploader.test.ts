@@ -1,4 +1,4 @@
-/** The uploader with real files, a scripted worker and a clock whose sleeps the test ends. */
+/** Tests the uploader with real files, a scripted worker and a clock whose sleeps are resolved manually. */
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -52,7 +52,7 @@ function telling(change: Partial<NotifierOptions> = {}) {
   };
 }
 
-test('READY is said at once and with every ping, of which there are three per watchdog', async () => {
+test('READY is sent immediately and with every ping, three times per watchdog interval', async () => {
   const { said, pings, seconds } = telling();
   await seconds(100);
   expect(said[0]).toEqual([0, { READY: '1', WATCHDOG: '1', STATUS: 'healthy' }]);
@@ -61,7 +61,7 @@ test('READY is said at once and with every ping, of which there are three per wa
   expect(pings()).toEqual([0, 1, 2, 32, 62, 92]);
 });
 
-test('another status is told within seconds, and a restless one not every second', async () => {
+test('a status change is sent promptly, and frequent changes are throttled', async () => {
   const { said, state, seconds } = telling();
   await seconds(10);
   state.status = 'repairing';
@@ -75,7 +75,7 @@ test('another status is told within seconds, and a restless one not every second
   expect(said.length - before).toBeLessThanOrEqual(10);
 });
 
-test('a loop that does not come round ends the pings, with the reason in status and log', async () => {
+test('a stalled loop stops the watchdog pings and is reported in the status and the log', async () => {
   const { said, logged, state, pings, seconds } = telling();
   await seconds(5);
   state.turnedMs = () => 5_000;
@@ -87,7 +87,7 @@ test('a loop that does not come round ends the pings, with the reason in status 
   expect(logged).toHaveLength(1);
 });
 
-test('a clock that jumps, as after a pause of the whole machine, is no hang', async () => {
+test('a clock jump, such as after a machine is suspended, is not treated as a hang', async () => {
   const { said, logged, state, seconds } = telling();
   await seconds(5);
   state.turnedMs = () => -3_600_000;
@@ -99,7 +99,7 @@ test('a clock that jumps, as after a pause of the whole machine, is no hang', as
   expect(said.length).toBeGreaterThan(before);
 });
 
-test('a loop that waits for a disk does not: another agent would wait for it as well', async () => {
+test('pings continue while a loop is blocked on disk I/O, because a restart would not help', async () => {
   const { said, state, pings, seconds } = telling();
   state.turnedMs = () => 0;
   state.disk = 'libuv-worker';
@@ -108,7 +108,7 @@ test('a loop that waits for a disk does not: another agent would wait for it as 
   expect(said.at(-1)![1].STATUS).toContain('blocked on disk I/O');
 });
 
-test('STOPPING is said last, once', async () => {
+test('STOPPING is the last message sent', async () => {
   const { said, tell, seconds } = telling();
   await seconds(3);
   await tell.stop();
@@ -116,7 +116,7 @@ test('STOPPING is said last, once', async () => {
   expect(said.at(-1)).toEqual([3, { STOPPING: '1', STATUS: expect.any(String) }]);
 });
 
-test('a systemd that cannot be told is said once, and told again all the same', async () => {
+test('a failing notification is logged once and retried', async () => {
   let tries = 0;
   const { logged, seconds } = telling({
     notify: async () => {

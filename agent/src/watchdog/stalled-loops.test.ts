@@ -7,11 +7,11 @@ const turns = (localMs: number, healingMs: number) => [
 ];
 const calm = () => undefined;
 
-test('loops that come round stand for an agent that works, however the disk is', () => {
+test('no stall is reported while the loops run, even if the disk is slow', () => {
   expect(findStall(turns(900, 500), 1_000, 500, () => 'libuv-worker')).toEqual({ kind: 'none' });
 });
 
-test('one loop that does not is enough, and is named', () => {
+test('a single stalled loop is reported as a hang, and every stalled loop is named', () => {
   expect(findStall(turns(999, 400), 1_000, 500, calm)).toEqual({
     kind: 'hangs',
     why: expect.stringContaining('from the healing loop for'),
@@ -22,7 +22,7 @@ test('one loop that does not is enough, and is named', () => {
   });
 });
 
-test('a wait that the kernel does not end is not a hang', () => {
+test('a loop blocked on disk I/O is not reported as a hang', () => {
   expect(findStall(turns(0, 999), 1_000, 500, () => 'libuv-worker')).toEqual({
     kind: 'waitsForDisk',
     why: expect.stringContaining('libuv-worker'),

@@ -29,23 +29,23 @@ const line = (change: Partial<StatusInputs['observed']>, plan: Partial<StatusInp
     waiting: [],
   });
 
-test('before a cluster is there it says what it waits for', () => {
+test('shows what the agent is waiting for before it has a cluster', () => {
   expect(statusLine({ identity: undefined, seen: undefined, waiting: [] })).toContain('join token');
   expect(statusLine({ identity, seen: undefined, waiting: [] })).toMatch(
     /^etcd1 of etcd-cluster: waiting for a coordinator/,
   );
 });
 
-test('a healthy node: who, which generation', () => {
+test('shows the node, cluster and generation of a healthy node', () => {
   expect(line({})).toBe('etcd1 of etcd-cluster, generation 3: healthy');
 });
 
-test('a repair: how far it is, and by which rule', () => {
+test('shows the stage and rule of a repair', () => {
   const journal = { stage: 'joining', rule: 'rejoinDataGone' } as StatusInputs['observed']['journal'];
   expect(line({ journal })).toBe('etcd1 of etcd-cluster, generation 3: repairing, joining (rejoinDataGone)');
 });
 
-test('a node that waits: for what, with the rule to ask about', () => {
+test("shows etcd's state and the waiting rule with its reason", () => {
   const waiting = [{ rule: 'startEtcd', reason: 'no other agent answers' }];
   expect(line({ own: { kind: 'notAsked' }, service: { kind: 'inactive' } }, { waiting })).toBe(
     'etcd1 of etcd-cluster, generation 3: etcd is inactive; waiting on startEtcd: no other agent answers',
@@ -53,7 +53,7 @@ test('a node that waits: for what, with the rule to ask about', () => {
   expect(line({ own: { kind: 'silent', why: 'no answer' } })).toContain('etcd is active but not responding');
 });
 
-test('a pause is said, since nothing heals meanwhile', () => {
+test('shows that healing is paused', () => {
   const pause = {} as NonNullable<StatusInputs['observed']['pause']>;
   expect(line({ pause })).toContain('healthy (healing is paused)');
 });

@@ -1,4 +1,4 @@
-/** The notifier with real files, a scripted worker and a clock that runs a thousand times faster. */
+/** Tests the notifier with real files, a scripted worker and a clock that runs a thousand times faster. */
 import { existsSync, mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -126,7 +126,7 @@ test('a hanging receiver blocks neither detection nor shutdown, and the next age
   );
 });
 
-test('a repeated failure is one event, and a corrected URL receives the queue', async () => {
+test('a repeated failure records one event, and queued messages go to the corrected URL', async () => {
   const world = setUp();
   world.answer = (job) => (job.config.url === config.url ? failure('notFound') : { kind: 'delivered' });
   world.findings = lost;
@@ -150,7 +150,7 @@ test('a message that the receiver rejects does not block the next one', async ()
   expect(world.events).toContain('failed dropped');
 });
 
-test('a full disk does not stop the messages', async () => {
+test('a full disk does not prevent delivery', async () => {
   const world = setUp();
   await world.start(config);
   world.isDiskFull = true;

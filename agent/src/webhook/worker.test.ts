@@ -1,4 +1,4 @@
-/** The worker's request against loopback servers that misbehave. */
+/** Tests the worker's request against misbehaving loopback servers. */
 import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -24,7 +24,7 @@ test.each([
   [404, 'notFound'],
   [429, 'serverError'],
   [503, 'serverError'],
-])('HTTP %i is one request that fails as %s, and the response is not quoted', async (status, kind) => {
+])('HTTP %i fails as %s after one request, without quoting the response', async (status, kind) => {
   let requests = 0;
   const result = await postTo((request, response) => {
     requests += 1;
@@ -38,7 +38,7 @@ test('a response body that never ends is not awaited', async () => {
   expect(await postTo((_request, response) => response.write('ok'))).toEqual({ kind: 'delivered' });
 });
 
-test('a receiver that is silent or sends headers without end times out', async () => {
+test('a request times out if the receiver never responds or sends headers indefinitely', async () => {
   const timedOut = { problem: { kind: 'timeout' } };
   expect(await postTo(() => {}, 200)).toMatchObject(timedOut);
   const dripping = await postTo((_request, response) => {

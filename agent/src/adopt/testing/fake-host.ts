@@ -100,7 +100,7 @@ export class FakeHost {
     return fs.readdirSync(join(this.units, 'multi-user.target.wants')).includes(unit);
   }
 
-  /** Returns what a newly started agent process sees. */
+  /** Returns the host and system ports for a newly started agent process. */
   agent(): { host: AgentHost; system: AdoptionSystem } {
     const config = configSchema.parse({
       stateDir: this.path('agent'),

@@ -9,20 +9,20 @@ import { stepOf, waits } from './testdata/plan-assertions.js';
 const access = { kind: 'refused', user: 'etcd', why: 'it may not read' } as const;
 const rulesOf = (seen: ObservedState) => planHeal(seen).waiting.map(({ rule }) => rule);
 
-describe("while etcd's access control refuses this agent", () => {
-  it('that is said by a rule of its own, beside healthy members too', () => {
+describe('while etcd denies the agent access', () => {
+  it('accessDenied is reported even if all members are healthy', () => {
     expect(rulesOf(observed({ access }))).toEqual(['accessDenied']);
     expect(rulesOf(observed())).toEqual([]);
   });
 
-  it('no repair begins that would end at the removal of the old member', () => {
+  it('no repair starts, because it could not remove the old member', () => {
     expect(stepOf(wiped())).toMatchObject({ kind: 'beginRepair' });
     waits(wiped({ access }), /access: .* denies access.*user etcd/);
     // Peers must not rely on a rejoin that cannot happen.
     expect(planHeal(wiped({ access })).intent).toBe('none');
   });
 
-  it('one that has begun neither removes, adds nor promotes', () => {
+  it('a repair in progress does not remove, add or promote a member', () => {
     const gone = cluster([0, 1], [0, 1]);
     for (const seen of [
       wiped({ journal: journal() }),
@@ -34,7 +34,7 @@ describe("while etcd's access control refuses this agent", () => {
     }
   });
 
-  it('an etcd whose data is intact is started all the same', () => {
+  it('an etcd with intact data is still started', () => {
     const disk = {
       kind: 'checked',
       position: { term: '3', index: '100' },
@@ -46,7 +46,7 @@ describe("while etcd's access control refuses this agent", () => {
     expect(stepOf(observed({ ...stopped(), disk, access }))).toEqual({ kind: 'startEtcd' });
   });
 
-  it('members that serve, and tell it nothing of themselves, are no lost quorum', () => {
+  it('members that serve reads but refuse status requests are not reported as quorum loss', () => {
     const refuses = {
       own: { kind: 'refuses', healthy: true, why: 'user name not found' },
       cluster: { kind: 'unknown', why: 'user name not found', answering: 0, reading: 3 },

@@ -5,13 +5,13 @@ import { planHeal } from './plan-heal.js';
 import { cluster, id, member, observed, peer, silent } from './testdata/observed-states.js';
 import { me, stepOf, waits } from './testdata/plan-assertions.js';
 
-describe('a cluster that is well', () => {
-  it('is left alone, and nothing is waited for', () => {
+describe('a healthy cluster', () => {
+  it('produces no step and no waiting rule', () => {
     expect(planHeal(observed())).toEqual({ decision: undefined, waiting: [], intent: 'none' });
   });
 });
 
-describe('what is only reported', () => {
+describe('a problem that is reported but not repaired', () => {
   it.each<[string, Partial<ObservedState>, RegExp]>([
     [
       'NOSPACE',
@@ -19,12 +19,12 @@ describe('what is only reported', () => {
       /NOSPACE alarm was raised/,
     ],
     [
-      'a silent host',
+      'an unreachable host',
       { cluster: cluster([0, 1, 2], [0, 2]), peers: [peer(0), silent(1)] },
       /etcd1 \(60 s\).*not removed automatically/,
     ],
     [
-      'a lost quorum',
+      'quorum loss',
       {
         own: { kind: 'answers', ...(observed().own as object), healthy: false } as ObservedState['own'],
         cluster: { kind: 'unknown', why: 'no leader', answering: 1 },
@@ -45,7 +45,7 @@ describe('an orphaned entry', () => {
       cluster: cluster([0, 1, 2], [0, 1, 2], { members: [member(0), member(1), member(2), orphan] }),
     });
 
-  it('is removed after fifteen minutes, by the agent of the lowest-named healthy voter', () => {
+  it('is removed after 15 minutes by the agent of the first healthy voter in name order', () => {
     waits(seen('etcd0', 60_000), /removed after 15 min/);
     expect(stepOf(seen('etcd0', 901_000))).toEqual({ kind: 'removeOrphan', id: id(8) });
     expect(stepOf(seen('etcd2', 901_000))).toBeUndefined();

@@ -7,17 +7,17 @@ import type { ObservedState } from './observed-state.js';
 import { cluster, id, journal, member, observed, peer, stopped, wiped } from './testdata/observed-states.js';
 import { data, me, stepOf, waits } from './testdata/plan-assertions.js';
 
-describe('a repair under way', () => {
+describe('a repair in progress', () => {
   const repairing = (change: Partial<ObservedState> = {}) => wiped({ journal: journal(), ...change });
 
-  it('of a member that leads hands the leadership over, but not for ever', () => {
+  it('transfers leadership first, and stops the leader anyway after a timeout', () => {
     const leads = { kind: 'answers', ...(observed().own as object), leader: id(2) } as ObservedState['own'];
     const running = { service: observed().service, own: leads, cluster: cluster([0, 1, 2], [0, 1, 2]) };
     expect(stepOf(repairing(running))).toEqual({ kind: 'moveLeader', to: id(0) });
     expect(stepOf(repairing({ ...running, durations: { leading: 6_000 } }))).toEqual({ kind: 'stopVoter' });
   });
 
-  it('of a member that leads does not hand it to one that is about to be replaced too', () => {
+  it('does not transfer leadership to a member that is also about to rejoin', () => {
     const leads = { kind: 'answers', ...(observed().own as object), leader: id(2) } as ObservedState['own'];
     const running = { service: observed().service, own: leads, cluster: cluster([0, 1, 2], [0, 1, 2]) };
     const leaving = [peer(0, { intent: 'rejoin' }), peer(1)];
@@ -26,7 +26,7 @@ describe('a repair under way', () => {
     expect(stepOf(repairing({ ...running, peers: both }))).toEqual({ kind: 'stopVoter' });
   });
 
-  it('that was begun for damaged data is given up where etcd serves on that data again', () => {
+  it('is abandoned if it was started for corrupt data and etcd serves that data again', () => {
     const serving = {
       service: observed().service,
       own: observed().own,
@@ -40,7 +40,7 @@ describe('a repair under way', () => {
     });
   });
 
-  it('whose removal etcd has refused is given up once its member serves again', () => {
+  it('is abandoned if etcd refused the removal and the member serves again', () => {
     const refused = {
       service: observed().service,
       own: observed().own,
@@ -55,7 +55,7 @@ describe('a repair under way', () => {
     );
   });
 
-  it('that is paused after its stop starts an etcd again whose data is whole', () => {
+  it('restarts an etcd with intact data if healing is paused after the stop', () => {
     const pause = { until: '2026-11-25T13:00:00Z', reason: 'r', by: 'b' };
     const whole = { pause, data: data({}), journal: journal({ rule: 'replaceMember' }) };
     expect(stepOf(repairing({ ...whole, stalledMs: 20_000 }))).toEqual({ kind: 'checkDisk' });
@@ -64,26 +64,26 @@ describe('a repair under way', () => {
     expect(stepOf(repairing({ ...whole, files, stalledMs: 20_000 }))).toEqual({ kind: 'restoreFiles' });
   });
 
-  it("waits where the address is no more this host's: it may run on a clone", () => {
+  it("waits if the host no longer has the node's address, because it may be a clone", () => {
     waits(repairing({ me: me({ addressHere: false }) }), /wrongAddress: .*10\.0\.0\.2/);
   });
 
-  it('stops etcd, then removes the old entry, and not before', () => {
+  it('stops etcd before it removes the old member entry', () => {
     expect(stepOf(repairing({ service: observed().service, own: observed().own }))).toEqual({
       kind: 'stopVoter',
     });
     expect(stepOf(repairing())).toEqual({ kind: 'removeMember', id: id(2) });
   });
 
-  it('does not remove while too few others are healthy', () => {
+  it('does not remove the member while too few other voters are healthy', () => {
     waits(repairing({ cluster: cluster([0, 1, 2], [1]) }), /quorum: 1 of 3/);
   });
 
-  it('is given up when the data is there again before anything was removed', () => {
+  it('is abandoned if the data reappears before the member is removed', () => {
     expect(stepOf(repairing({ data: data({}) }))).toEqual({ kind: 'abandonRepair' });
   });
 
-  it('that is paused before the removal waits; after it, it goes on', () => {
+  it('waits during a pause before the removal, but continues after the removal', () => {
     const pause = { until: '2026-11-25T13:00:00Z', reason: 'r', by: 'b' };
     waits(repairing({ pause }), /paused/);
     expect(stepOf(repairing({ pause, cluster: cluster([0, 1], [0, 1]) }))).toEqual({
@@ -92,19 +92,19 @@ describe('a repair under way', () => {
     });
   });
 
-  it('of a node that an operator removed meanwhile is given up', () => {
+  it('is abandoned if an operator has removed the node', () => {
     const unwanted = me({ unwantedBy: 'generation 9 does not want it' });
     expect(stepOf(repairing({ me: unwanted, cluster: cluster([0, 1], [0, 1]) }))).toEqual({
       kind: 'abandonRepair',
     });
   });
 
-  it('does not move aside a directory that is not the condemned one', () => {
+  it('does not quarantine a directory other than the one recorded in the journal', () => {
     const other = data({ wal: { kind: 'none' }, dir: { dev: 1, ino: 99 } });
     waits(repairing({ data: other, cluster: cluster([0, 1], [0, 1]) }), /not the same directory/);
   });
 
-  it('moves the data of the removed member aside though its directory has another device number since a boot', () => {
+  it('quarantines the data even if a reboot changed the device number of its directory', () => {
     const moved = data({ dir: { dev: 7, ino: 2 } });
     expect(stepOf(repairing({ data: moved, cluster: cluster([0, 1], [0, 1]) }))).toEqual({
       kind: 'quarantineData',
@@ -112,7 +112,7 @@ describe('a repair under way', () => {
   });
 
   it.each([undefined, id(8)])(
-    'is given up when somebody has replaced the member meanwhile (its own entry was %s)',
+    'is abandoned if the member was replaced manually (entry added by the repair: %s)',
     (newId) => {
       const byHand = member(9, { node: 'etcd2', peerURLs: ['https://10.0.0.2:2380'] });
       const change = {
@@ -130,7 +130,7 @@ describe('a repair under way', () => {
     },
   );
 
-  it('whose cluster cannot be read starts a member again whose data is whole, for a quorum may need it', () => {
+  it('restarts a member with intact data if the cluster is unreadable, because quorum may need it', () => {
     const lost = { kind: 'unknown', why: 'no leader', answering: 1 } as const;
     const back = { cluster: lost, data: data({}), stalledMs: 20_000 };
     expect(stepOf(repairing(back))).toEqual({ kind: 'checkDisk' });
@@ -138,7 +138,7 @@ describe('a repair under way', () => {
     waits(repairing({ ...back, journal: journal({ rule: 'rejoinCorrupt' }) }), /no leader/);
   });
 
-  it('moves data aside only when the old entry is gone', () => {
+  it('quarantines the data only after the old member entry is removed', () => {
     const left = { data: data({ wal: { kind: 'none' } }) };
     expect(stepOf(repairing(left))?.kind).toBe('removeMember');
     expect(stepOf(repairing({ ...left, cluster: cluster([0, 1], [0, 1]) }))).toEqual({
@@ -146,7 +146,7 @@ describe('a repair under way', () => {
     });
   });
 
-  it('adds a voter where etcd has no learners, and only with a quorum of the enlarged cluster', () => {
+  it('adds a voter if etcd lacks learners, but only if the enlarged cluster has quorum', () => {
     const old = me({ learners: false });
     expect(stepOf(repairing({ me: old, cluster: cluster([0, 1], [0, 1]) }))).toEqual({
       kind: 'addMember',
@@ -155,14 +155,14 @@ describe('a repair under way', () => {
     waits(repairing({ me: old, cluster: cluster([0, 1, 3, 4], [0, 1]) }), /2 of 4 voters healthy, 3 needed/);
   });
 
-  it('adds nothing where what failed tries have left takes the room: no join would end', () => {
+  it('does not add a member if there is too little disk space to complete the join', () => {
     waits(
       repairing({ me: me({ freeBytes: 100 * 1024 * 1024 }), cluster: cluster([0, 1], [0, 1]) }),
       /100 MiB of disk space free, 160 MiB needed/,
     );
   });
 
-  it('needs room for one copy of the file that the leader sends: a small disk takes a member that it had before', () => {
+  it("requires disk space for only one copy of the leader's database, plus 160 MiB", () => {
     const mib = 1024 * 1024;
     const others = { ...cluster([0, 1], [0, 1]), leaderDbBytes: 148 * mib };
     const disk = (free: number) => repairing({ me: me({ freeBytes: free * mib }), cluster: others });
@@ -170,7 +170,7 @@ describe('a repair under way', () => {
     waits(disk(300), /300 MiB of disk space free, 308 MiB needed/);
   });
 
-  it('takes an unstarted entry of its own for its own', () => {
+  it("reuses an unstarted member entry with this node's peer URL", () => {
     const own = member(9, {
       name: '',
       started: false,
@@ -182,7 +182,7 @@ describe('a repair under way', () => {
     expect(stepOf(repairing({ cluster: seen }))).toEqual({ kind: 'adoptEntry', id: id(9) });
   });
 
-  describe('with an entry added', () => {
+  describe('after the new member entry is added', () => {
     const entry = member(9, {
       name: '',
       started: false,
@@ -205,11 +205,11 @@ describe('a repair under way', () => {
       own: { ...observed().own, memberId: id(9), isLearner: true, healthy: false } as ObservedState['own'],
     };
 
-    it('starts when every peer lists the new entry and not the old', () => {
+    it('starts etcd once every peer lists the new entry and not the old one', () => {
       expect(stepOf(joining())).toEqual({ kind: 'startJoin', id: id(9) });
     });
 
-    it('does not start while one peer still lists the old', () => {
+    it('does not start etcd while a peer still lists the old entry', () => {
       const stale = [everywhere[0]!, { node: 'etcd1', ids: [id(0), id(1), id(2)] }];
       waits(
         joining({ cluster: cluster([0, 1], [0, 1], { members: list, local: stale }) }),
@@ -217,13 +217,13 @@ describe('a repair under way', () => {
       );
     });
 
-    it('stops and moves aside what has started under another id', () => {
+    it('stops etcd and quarantines its data if it started with another member ID', () => {
       const strange = data({ wal: { kind: 'present', clusterId: observed().me.clusterId, memberId: id(2) } });
       expect(stepOf(joining({ data: strange, service: observed().service }))).toEqual({ kind: 'stopEtcd' });
       expect(stepOf(joining({ data: strange }))).toEqual({ kind: 'quarantineData' });
     });
 
-    it('promotes the learner when it answers, and finishes when a read goes through it', () => {
+    it('promotes the learner once it responds, and finishes once it serves a read', () => {
       expect(stepOf(joining(serving))).toEqual({ kind: 'promote', id: id(9) });
       const voter = { ...entry, role: 'voter', started: true } as const;
       const promoted = joining({
@@ -234,7 +234,7 @@ describe('a repair under way', () => {
       expect(stepOf(promoted)).toEqual({ kind: 'finishRepair', id: id(9) });
     });
 
-    it('restarts an etcd once that has its name with the data, and would wait for seconds to hear of it', () => {
+    it('restarts etcd once if it is stuck at startup after it receives a snapshot', () => {
       const late = { ...serving, own: { kind: 'silent', why: 'no answer' } } as const;
       const held = { nameCame: 300 };
       expect(stepOf(joining({ ...late, durations: held }))).toEqual({ kind: 'restartEtcd' });
@@ -247,7 +247,7 @@ describe('a repair under way', () => {
       waits(joining({ ...late, durations: held, cluster: fewer }), /waiting for member/);
     });
 
-    it('writes the files of etcd again where they are lost meanwhile, before it waits for etcd', () => {
+    it('restores lost etcd configuration files before it waits for etcd', () => {
       const files = { kind: 'damaged', which: ['/etc/etcd/etcd.conf'] } as const;
       const restarting = { ...stopped().service, kind: 'restarting' } as const;
       const own = { kind: 'notAsked' } as const;
@@ -256,7 +256,7 @@ describe('a repair under way', () => {
       });
     });
 
-    it('takes the entry back when nothing has come for too long', () => {
+    it('stops etcd and removes the entry if the join stalls', () => {
       const stalled = { ...serving, own: { kind: 'silent', why: 'no answer' }, stalledMs: 400_000 } as const;
       expect(stepOf(joining(stalled))).toEqual({ kind: 'stopEtcd' });
       expect(stepOf(joining({ ...stalled, service: stopped().service }))).toEqual({
@@ -265,7 +265,7 @@ describe('a repair under way', () => {
       });
     });
 
-    it('takes back what it has stopped, though nothing speaks against it any more, where the others are enough', () => {
+    it('removes the entry of a member it has already stopped, if the other voters have quorum', () => {
       const given = {
         ...{ service: stopped().service, own: stopped().own, data: serving.data },
         journal: journal({ newId: id(9), stage: 'stopping' }),
@@ -275,7 +275,7 @@ describe('a repair under way', () => {
       expect(stepOf(joining({ ...given, cluster: fewer }))).toEqual({ kind: 'checkDisk' });
     });
 
-    it('takes back an entry that has served and whose data is gone again, where the others are enough', () => {
+    it('removes a started member that lost its data again, if the other voters have quorum', () => {
       const served = { ...entry, name: 'etcd2', role: 'voter', started: true } as const;
       const members = [member(0), member(1), served];
       const all = cluster([0, 1], [0, 1], { members, local: everywhere });
@@ -284,7 +284,7 @@ describe('a repair under way', () => {
       waits(joining({ cluster: { ...all, healthy: [id(1)] } }), /lost its data.*quorum: 1 of 3/);
     });
 
-    it('is not started a second time on an empty dir: the entry is taken back for another', () => {
+    it('removes the entry instead of starting it a second time on an empty data directory', () => {
       const tried = journal({ newId: id(9), stage: 'joining', joining: true });
       expect(stepOf(joining({ journal: tried }))).toEqual({ kind: 'takeBack', id: id(9) });
       waits(
@@ -293,7 +293,7 @@ describe('a repair under way', () => {
       );
     });
 
-    it('removes what a learner has received before it is taken back, where the next one lacks the room', () => {
+    it("deletes a failed learner's data before removing it if the next attempt lacks disk space", () => {
       const failed = {
         ...serving,
         own: { kind: 'silent', why: 'no answer' },
@@ -314,7 +314,7 @@ describe('a repair under way', () => {
       expect(stepOf(joining({ ...failed, cluster: voters }))).toEqual({ kind: 'takeBack', id: id(9) });
     });
 
-    it('forgets an entry that somebody removed, and begins again', () => {
+    it('forgets an entry that was removed externally and starts over', () => {
       expect(stepOf(joining({ cluster: cluster([0, 1], [0, 1]) }))).toEqual({
         kind: 'forgetEntry',
         id: id(9),

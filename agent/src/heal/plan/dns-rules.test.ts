@@ -11,7 +11,7 @@ const found = (node: string, ...addresses: string[]) => ({ node, name: `${node}.
 const missing = (node: string) => ({ ...found(node), error: 'no such name' });
 const nodes = { self: 'b', running: ['a'] };
 
-describe('the DNS facts', () => {
+describe('dnsFacts', () => {
   it.each([
     ['all names resolve', [found('a', '10.0.0.1'), found('b', '10.0.0.2')], false, false],
     ['the local name resolves to loopback', [found('b', '127.0.1.1')], false, false],
@@ -19,10 +19,13 @@ describe('the DNS facts', () => {
     ['the name of a running peer does not resolve', [found('b', '10.0.0.2'), missing('a')], true, false],
     ['the local name does not resolve', [missing('b')], true, false],
     ['the local name resolves to another host', [found('b', '10.0.0.9')], true, true],
-  ])('if %s', (_, lookups, hasProblem, pointsElsewhere) => {
-    const facts = dnsFacts(lookups, nodes, local);
-    expect([facts.problem !== undefined, facts.pointsElsewhere]).toEqual([hasProblem, pointsElsewhere]);
-  });
+  ])(
+    'sets the problem and pointsElsewhere flags correctly if %s',
+    (_, lookups, hasProblem, pointsElsewhere) => {
+      const facts = dnsFacts(lookups, nodes, local);
+      expect([facts.problem !== undefined, facts.pointsElsewhere]).toEqual([hasProblem, pointsElsewhere]);
+    },
+  );
 });
 
 describe('during a DNS failure', () => {

@@ -8,7 +8,7 @@ import { data, waits } from './testdata/plan-assertions.js';
 
 const stepOf = (seen: ObservedState) => planHeal(seen).decision?.step;
 
-describe('a start that the host asks for', () => {
+describe('a start request from the host during a pause', () => {
   const pause = { until: '2026-11-25T13:00:00Z', reason: 'r', by: 'b' };
   const refused = { ...observed().service, kind: 'conditionFailed', detail: '', forMs: 1_000 } as const;
   const down = { kind: 'notAsked' } as const;
@@ -21,7 +21,7 @@ describe('a start that the host asks for', () => {
     behind: false,
   } as const;
 
-  it('is granted in a pause, and where agents only watch, once the disk was looked at', () => {
+  it('is granted once the disk is verified, unless the disk is behind or the unit has failed', () => {
     const after = { service: refused, own: down, disk: checked, cluster: cluster([0, 1, 2], [0, 1]) };
     expect(stepOf(observed({ ...after, pause }))).toEqual({ kind: 'startEtcd' });
     const behind = { ...checked, behind: true };
@@ -30,7 +30,7 @@ describe('a start that the host asks for', () => {
     expect(stepOf(observed({ ...after, pause, service: failed }))).toBeUndefined();
   });
 
-  it('gets its files first in a pause too, and files of an etcd that runs wait for its end', () => {
+  it('restores damaged files first, while those of a running etcd are only reported', () => {
     const files = { kind: 'damaged', which: ['/etc/etcd/etcd.conf'] } as const;
     const after = { files, pause, own: down, disk: checked, cluster: cluster([0, 1, 2], [0, 1]) };
     expect(stepOf(observed({ ...after, service: refused }))).toEqual({ kind: 'restoreFiles' });
@@ -41,8 +41,8 @@ describe('a start that the host asks for', () => {
   });
 });
 
-describe('a member that somebody has put in by hand during a pause', () => {
-  it("is this node's as soon as the host asks for its start", () => {
+describe('a member added manually during a pause', () => {
+  it('is adopted as soon as the host requests its start', () => {
     const pause = { until: '2026-11-25T13:00:00Z', reason: 'r', by: 'b' };
     const service = { ...observed().service, kind: 'conditionFailed', detail: '', forMs: 1_000 } as const;
     const byHand = member(7, { peerURLs: ['https://10.0.0.2:2380'], node: 'etcd2' });
@@ -54,24 +54,24 @@ describe('a member that somebody has put in by hand during a pause', () => {
   });
 });
 
-describe('a repair of the future', () => {
-  it('was written down by a wrong clock, and holds nothing back', () => {
+describe('a repair with a timestamp in the future', () => {
+  it('does not trigger the flapping guard', () => {
     const { wallMs } = observed();
     const history = [{ rule: 'rejoinDataGone', startedMs: wallMs + 1e10, endedMs: wallMs + 1e10 + 1_000 }];
     expect(guardFlapping(observed({ history })).ok).toBe(true);
   });
 });
 
-describe('a member that keeps another from being added again', () => {
+describe('a disconnected member that would block adding a member', () => {
   const five = cluster([0, 1, 2, 3, 4], [0, 1, 2]) as KnownClusterFacts;
 
-  it('is named with a command for each that can be run', () => {
+  it('is reported with a coordinator command that removes it', () => {
     expect(guardForecast(observed(), five, id(2)).reason).toBe(
       'this etcd version cannot add a member while etcd3, etcd4 are not connected; if the outage is permanent, run: coordinator member remove etcd3; coordinator member remove etcd4',
     );
   });
 
-  it('and of no known node is removed by etcdctl', () => {
+  it('is reported with an etcdctl command if it belongs to no known node', () => {
     const members = five.members.map((member) => (member.id === id(4) ? { ...member, node: '' } : member));
     expect(guardForecast(observed(), { ...five, members }, id(2)).reason).toMatch(
       new RegExp(

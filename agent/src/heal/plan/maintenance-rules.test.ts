@@ -242,7 +242,7 @@ describe('near the quota', () => {
   });
 });
 
-describe('during NOSPACE with a part missing', () => {
+describe('during NOSPACE with a member or agent unavailable', () => {
   const alarmed = { sizes: full, alarms: [noSpace] };
   const oneDown = cluster([0, 1, 2], [0, 2], { alarms: [noSpace] });
   const noAgent = { peers: [peer(0), silent(1)] };

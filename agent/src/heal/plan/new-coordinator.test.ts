@@ -1,4 +1,4 @@
-/** Tests healing on a node that has been re-enrolled with a new coordinator but not taken yet. */
+/** Tests healing on a node that a new coordinator has re-enrolled but not yet taken over. */
 import { expect, it } from 'vitest';
 import { planHeal } from './plan-heal.js';
 import { observed, peer, silent } from './testdata/observed-states.js';
@@ -9,7 +9,7 @@ const taken = peer(0, { bootstrapId: '00000000-0000-4000-8000-00000000ffff' });
 
 it.each([
   ['has not been re-enrolled', silent(0)],
-  ['has already been taken', taken],
+  ['has already been taken over', taken],
 ])('a repair waits while a peer %s', (_, other) => {
   expect(planHeal(observed({ ...ordered, peers: [other, peer(1)] }))).toMatchObject({
     decision: undefined,
@@ -21,7 +21,7 @@ it('a repair starts once all agents are re-enrolled', () => {
   expect(stepOf(observed({ ...ordered, peers: [peer(0), peer(1)] }))?.kind).toBe('beginRepair');
 });
 
-it('the files that etcd needs are restored meanwhile', () => {
+it('damaged etcd files are restored while peers are still being re-enrolled', () => {
   const files = { kind: 'damaged', which: ['etcd.conf'] } as const;
   expect(stepOf(observed({ isReenrolled: true, files, peers: [taken, silent(1)] }))?.kind).toBe(
     'restoreFiles',

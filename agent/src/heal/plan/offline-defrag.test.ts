@@ -19,11 +19,11 @@ it.each<[string, Partial<ObservedState>]>([
 it.each<[string, Partial<ObservedState>, RegExp]>([
   ['there are two voters', { cluster: cluster([0, 2], [0, 2]) }, /at least three voters/],
   ['another voter is down', { cluster: cluster([0, 1, 2], [0, 2]) }, /1 of 3 voters healthy/],
-  ['an agent is silent', { peers: [peer(0), silent(1)] }, /agent on etcd1/],
+  ['an agent is unreachable', { peers: [peer(0), silent(1)] }, /agent on etcd1/],
   ['an agent has not polled yet', { peers: [peer(0), peer(1, { bootstrapId: null })] }, /agent on etcd1/],
   ['a repair is about to begin', { peers: [peer(0), peer(1, { intent: 'rejoin' })] }, /about to be stopped/],
-  ['a peer defragments', { peers: [peer(0, { maintenance: 'defragmenting' }), peer(1)] }, /about to be/],
-  ['it leads', { cluster: cluster([0, 1, 2], [0, 1, 2], { leader: id(2) }) }, /leader/],
+  ['a peer is defragmenting', { peers: [peer(0, { maintenance: 'defragmenting' }), peer(1)] }, /about to be/],
+  ['it is the leader', { cluster: cluster([0, 1, 2], [0, 1, 2], { leader: id(2) }) }, /leader/],
 ])('a member is not stopped if %s', (_, change, reason) => {
   expect(quorumObstacle(observed(change))).toMatch(reason);
 });

@@ -4,39 +4,39 @@ import type { ObservedState } from './observed-state.js';
 import { cluster, id, journal, observed, peer, silent, stopped, wiped } from './testdata/observed-states.js';
 import { data, me, stepOf, waits } from './testdata/plan-assertions.js';
 
-describe('a cluster that was bootstrapped or restored anew elsewhere', () => {
+describe('when peers report a newly bootstrapped or restored cluster', () => {
   const peers = [peer(0, { generation: 5, clusterId: 'ffffffffffffffff' }), peer(1)];
 
-  it('fences this etcd, and keeps its data', () => {
+  it('the local etcd is fenced and its data is kept', () => {
     expect(stepOf(observed({ peers }))).toEqual({ kind: 'stopEtcd' });
     waits(observed({ ...stopped(), peers, fencedBy: 5 }), /waiting for the coordinator/);
     waits(observed({ ...stopped(), fencedBy: 5 }), /waiting for the coordinator/);
   });
 
-  it('is written down even where etcd is down already, and obeyed when somebody starts it and no peer tells of it', () => {
+  it('the fence is recorded even if etcd is down, and enforced even if the peers become unreachable', () => {
     expect(stepOf(observed({ ...stopped(), peers }))).toEqual({ kind: 'stopEtcd' });
     expect(stepOf(observed({ fencedBy: 5, peers: [silent(0), silent(1)] }))).toEqual({ kind: 'stopEtcd' });
   });
 
-  it('is obeyed in a pause, and in mode watch', () => {
+  it('the fence also applies during a pause and in watch mode', () => {
     const pause = { until: '2026-11-26T12:00:00Z', reason: 'night', by: 'ann' };
     expect(stepOf(observed({ peers, pause }))).toEqual({ kind: 'stopEtcd' });
     const policy = { ...observed().policy, mode: 'watch' as const };
     expect(stepOf(observed({ peers, policy }))).toEqual({ kind: 'stopEtcd' });
   });
 
-  it('ends when the coordinator has given this node a generation of its own', () => {
+  it('the fence is lifted once the coordinator sends this node a newer generation', () => {
     expect(stepOf(observed({ me: me({ generation: 6 }), fencedBy: 5 }))).toBeUndefined();
   });
 });
 
-describe('an operation over the whole cluster', () => {
+describe('a cluster-wide operation', () => {
   const underOperation = {
     operation: '0c3f9f5e-6a5b-4d0e-9b0a-1d2e3f4a5b6c',
     command: 'coordinator restore --resume',
   };
 
-  it('holds every rule back, whatever is seen, and names the command that goes on with it', () => {
+  it('blocks every rule and names the command that resumes it', () => {
     for (const seen of [observed(), wiped(), observed({ ...stopped(), journal: journal() })])
       waits(
         { ...seen, me: me({ underOperation }) },
@@ -44,13 +44,13 @@ describe('an operation over the whole cluster', () => {
       );
   });
 
-  it('does not keep this node from being fenced for a newer one', () => {
+  it('does not prevent a newer cluster from fencing this node', () => {
     const peers = [peer(0, { generation: 5, clusterId: 'ffffffffffffffff' })];
     expect(stepOf(observed({ me: me({ underOperation }), peers }))).toEqual({ kind: 'stopEtcd' });
   });
 });
 
-describe('data of a cluster that the spec names as a former one', () => {
+describe('data from a cluster that the spec lists as previous', () => {
   const former = 'f000000000000000' as ObservedState['me']['clusterId'];
   const away = (change: Partial<ObservedState> = {}) =>
     observed({
@@ -65,14 +65,14 @@ describe('data of a cluster that the spec names as a former one', () => {
       ...change,
     });
 
-  it('is not served any more, a pause or not', () => {
+  it('causes etcd to be stopped, even during a pause', () => {
     const pause = { until: '2026-11-26T12:00:00Z', reason: 'night', by: 'ann' };
     const running = { service: observed().service, own: observed().own };
     expect(stepOf(away(running))).toEqual({ kind: 'stopEtcd' });
     expect(stepOf(away({ ...running, pause }))).toEqual({ kind: 'stopEtcd' });
   });
 
-  it('goes by the ordinary repair, with its guards', () => {
+  it('triggers a normal repair, subject to the usual guards', () => {
     expect(stepOf(away())).toEqual({ kind: 'beginRepair', oldId: id(7) });
     waits(away({ watchedMs: 0 }), /rejoinFormer: .*watched/);
     waits(
@@ -81,14 +81,14 @@ describe('data of a cluster that the spec names as a former one', () => {
     );
   });
 
-  it('is moved aside by that repair, and then a new entry is added', () => {
+  it('is quarantined by the repair, which then adds a new member', () => {
     const begun = journal({ rule: 'rejoinFormer', oldId: id(7) });
     expect(stepOf(away({ journal: begun }))).toEqual({ kind: 'quarantineData' });
     const gone = data({ kind: 'missing', content: false, dir: undefined, wal: { kind: 'none' } });
     expect(stepOf(away({ journal: begun, data: gone }))).toEqual({ kind: 'addMember', role: 'learner' });
   });
 
-  it('that began on nothing while its peers changed over is of a member that has forgotten what it had', () => {
+  it('triggers a repair if the member started empty while its peers switched clusters', () => {
     const misled = data({ begunForOther: true });
     const stopped = { service: { ...observed().service, kind: 'inactive', stoppedCleanly: true } as const };
     expect(stepOf(observed({ data: misled }))).toEqual({ kind: 'beginRepair', oldId: id(2) });
@@ -96,7 +96,7 @@ describe('data of a cluster that the spec names as a former one', () => {
     waits(observed({ data: misled, ...stopped, watchedMs: 0 }), /rejoinMisled: .*watched/);
   });
 
-  it('of any other cluster is left alone', () => {
+  it('is left untouched if the spec lists only other clusters', () => {
     const other = away({ me: me({ former: ['e000000000000000' as typeof former] }) });
     waits(other, /foreignData: /);
     waits(

@@ -6,7 +6,7 @@ import { planHeal } from './plan-heal.js';
 import { cluster, id, member, observed, peer, silent, stopped } from './testdata/observed-states.js';
 import { data, me, stepOf, waits } from './testdata/plan-assertions.js';
 
-describe('etcd down with its data intact', () => {
+describe('a stopped etcd with intact data', () => {
   const lost = { kind: 'unknown', why: 'no leader', answering: 1 } as const;
   const checked = (change: Partial<Extract<ObservedState['disk'], { kind: 'checked' }>> = {}) =>
     ({
@@ -19,22 +19,22 @@ describe('etcd down with its data intact', () => {
       ...change,
     }) as const;
 
-  it('is compared with what others remember, then started', () => {
+  it("is started after its log position is checked against the peers' records", () => {
     expect(stepOf(observed(stopped()))).toEqual({ kind: 'checkDisk' });
     expect(stepOf(observed({ ...stopped(), disk: checked() }))).toEqual({ kind: 'startEtcd' });
   });
 
-  it('is started without a quorum too, and nothing else is done', () => {
+  it('is started even without quorum', () => {
     expect(stepOf(observed({ ...stopped(), cluster: lost, disk: checked() }))).toEqual({ kind: 'startEtcd' });
   });
 
-  it('is compared again when the comparison is old: somebody may have restored a backup', () => {
+  it('is checked again if the disk check is stale, because a backup may have been restored', () => {
     expect(stepOf(observed({ ...stopped(), disk: checked({ forMs: 60_000 }) }))).toEqual({
       kind: 'checkDisk',
     });
   });
 
-  it('with a head of its WAL that cannot be read is started: etcd says itself what is wrong', () => {
+  it('is started despite an unreadable WAL header only if the agent has recorded a WAL for it', () => {
     const damaged = data({ wal: { kind: 'unreadable', why: 'checksum' } });
     expect(stepOf(observed({ ...stopped(), data: damaged, disk: checked() }))).toEqual({ kind: 'startEtcd' });
     expect(
@@ -42,7 +42,7 @@ describe('etcd down with its data intact', () => {
     ).toBeUndefined();
   });
 
-  it('whose data dir cannot be looked at is left alone, running or not: that is not data that is gone', () => {
+  it('is left alone if its data directory is inaccessible, which does not count as data loss', () => {
     const hidden = data({ kind: 'unknown', why: 'no access', wal: { kind: 'none' } });
     waits(
       observed({ ...stopped(), data: hidden, durations: { dataGone: 60_000 } }),
@@ -54,7 +54,7 @@ describe('etcd down with its data intact', () => {
     expect(plan.waiting).toMatchObject([{ rule: 'startEtcd', reason: expect.stringContaining('no access') }]);
   });
 
-  describe('and no other agent answers', () => {
+  describe('when no other agent responds', () => {
     const alone = (forMs: number, change: Partial<ObservedState> = {}) =>
       observed({
         ...stopped(),
@@ -65,17 +65,17 @@ describe('etcd down with its data intact', () => {
       });
     const started = { step: { kind: 'startEtcd' }, why: expect.stringContaining('no other agent') };
 
-    it('is started after five seconds where the others have a quorum', () => {
+    it('is started after five seconds if the other members have quorum', () => {
       waits(alone(4_900), /waiting for the other agents.*no agent is responding/);
       expect(planHeal(alone(5_000)).decision).toMatchObject(started);
     });
 
-    it('waits five minutes where they have none: on an older disk it could take back what was acknowledged', () => {
+    it('waits five minutes without quorum, because a stale disk could lose acknowledged writes', () => {
       waits(alone(299_000, { cluster: lost }), /no agent is responding.*starts anyway in 1 s/);
       expect(planHeal(alone(300_000, { cluster: lost })).decision).toMatchObject(started);
     });
 
-    it('says of each why it does not answer', () => {
+    it('reports why each agent is unreachable', () => {
       const { waiting } = planHeal(alone(1, { cluster: lost }));
       expect(waiting.at(-1)).toMatchObject({
         reason: expect.stringContaining('no quorum is reachable'),
@@ -83,18 +83,18 @@ describe('etcd down with its data intact', () => {
       });
     });
 
-    it('waits for nobody where there is nobody else, or nobody who is wanted', () => {
+    it('is started immediately if there are no peers or all have been removed', () => {
       expect(stepOf(alone(1, { peers: [], cluster: lost }))).toEqual({ kind: 'startEtcd' });
       const removed = { ...observed().me, unwanted: ['etcd0', 'etcd1'] };
       expect(stepOf(alone(1, { me: removed, cluster: lost }))).toEqual({ kind: 'startEtcd' });
     });
 
-    it('waits no longer when one does answer, where the others have a quorum', () => {
+    it('is started as soon as one agent responds, if the other members have quorum', () => {
       expect(stepOf(alone(1, { peers: [silent(0), peer(1)] }))).toEqual({ kind: 'startEtcd' });
     });
   });
 
-  describe('and some other agents answer', () => {
+  describe('when only some other agents respond', () => {
     const some = (
       held: ObservedState['durations'],
       peers: ObservedState['peers'],
@@ -102,7 +102,7 @@ describe('etcd down with its data intact', () => {
     ) => observed({ ...stopped(), peers, disk: checked(), cluster: lost, durations: held, ...change });
     const one = [silent(0), peer(1)];
 
-    it('waits a minute where the silent ones may have been a quorum with it, while those that answer were away', () => {
+    it('waits one minute if it could have formed a quorum with the unreachable nodes', () => {
       waits(
         some({ unasked: 59_000, someUnasked: 59_000 }, one),
         /waiting for etcd0, which.*starts anyway in 1 s/,
@@ -113,26 +113,26 @@ describe('etcd down with its data intact', () => {
       });
     });
 
-    it('waits that minute from the first answer on, and five in all', () => {
+    it('waits one minute from the first response, and at most five minutes in total', () => {
       waits(some({ unasked: 240_000, someUnasked: 1_000 }, one), /anyway in 59 s/);
       waits(some({ unasked: 299_000, someUnasked: 1_000 }, one), /anyway in 1 s/);
       expect(stepOf(some({ unasked: 300_000, someUnasked: 1_000 }, one))).toEqual({ kind: 'startEtcd' });
     });
 
-    it('waits for nobody where the silent ones cannot have been a quorum with it', () => {
+    it('is started immediately if it cannot have formed a quorum with the unreachable nodes', () => {
       expect(stepOf(some({}, [peer(0), peer(1)]))).toEqual({ kind: 'startEtcd' });
       const three = [peer(0), peer(1), peer(3), silent(4)];
       expect(stepOf(some({}, three))).toEqual({ kind: 'startEtcd' });
       waits(some({}, [peer(0), peer(1), silent(3), silent(4)]), /waiting for etcd3, etcd4, which/);
     });
 
-    it('does not count nodes that were removed for good', () => {
+    it('does not wait for permanently removed nodes', () => {
       const removed = { ...observed().me, unwanted: ['etcd0'] };
       expect(stepOf(some({}, one, { me: removed }))).toEqual({ kind: 'startEtcd' });
     });
   });
 
-  it('is not started where more is remembered than is left before a damage in its WAL, which etcd may cut off', () => {
+  it('is not started if truncating its damaged WAL would discard entries that peers recorded', () => {
     const disk = checked({
       damaged: true,
       behind: true,
@@ -151,7 +151,7 @@ describe('etcd down with its data intact', () => {
     });
   });
 
-  it('is not started where the disk is behind: it rejoins with a quorum of the others, and waits without', () => {
+  it('rejoins if its disk was rolled back, or waits for an operator if there is no quorum', () => {
     const disk = checked({ behind: true, remembered: { term: '3', index: '500', by: 'etcd0' } });
     expect(stepOf(observed({ ...stopped(), disk }))).toEqual({ kind: 'beginRepair', oldId: id(2) });
     waits(
@@ -165,27 +165,27 @@ describe('etcd down with its data intact', () => {
 
   it.each<[string, Partial<ObservedState['service']>, RegExp]>([
     [
-      'stopped by hand a moment ago',
+      'within the grace period of a manual stop',
       { kind: 'inactive', stoppedCleanly: true, forMs: 10_000 },
       /stopped manually.*again in 50 s/,
     ],
     ['disabled', { kind: 'inactive', enabled: 'no' }, /disabled/],
     ['masked', { kind: 'masked' }, /masked/],
-    ['started twice in vain', { failedStarts: 3, forMs: 1_000 }, /attempt 4 in 3 s/],
+    ['backing off after failed starts', { failedStarts: 3, forMs: 1_000 }, /attempt 4 in 3 s/],
     [
       'blocked by a start condition',
       { kind: 'conditionFailed', detail: 'the WAL was replaced', failedStarts: 3, forMs: 1_000 },
       /in 3 s: the WAL was replaced/,
     ],
-  ])('%s is waited for', (_, service, reason) => {
+  ])('is not started while it is %s', (_, service, reason) => {
     waits(observed({ ...stopped(service), disk: checked() }), reason);
   });
 
-  it('on a host without the address of the cluster is not started', () => {
+  it("is not started on a host that lacks the node's address", () => {
     waits(observed({ ...stopped(), me: me({ addressHere: false }) }), /wrongAddress: .*10\.0\.0\.2/);
   });
 
-  it('is not started by an etcd that skips a minor version', () => {
+  it('is not started if the installed binary skips a minor version', () => {
     const versionObjection = 'etcd 3.7.4 is installed, and etcd 3.5.30 ran here last';
     waits(
       observed({ ...stopped(), disk: checked(), me: me({ versionObjection }) }),
@@ -193,7 +193,7 @@ describe('etcd down with its data intact', () => {
     );
   });
 
-  it('of another cluster is not started, and not moved', () => {
+  it('is neither started nor quarantined if the data belongs to another cluster', () => {
     const wal = {
       kind: 'present',
       clusterId: 'dddddddddddddddd',
@@ -202,12 +202,12 @@ describe('etcd down with its data intact', () => {
     waits(observed({ ...stopped(), data: data({ wal }) }), /foreignData: .*cluster dddd/);
   });
 
-  it('that is a copy of another node is not started', () => {
+  it('is not started if the data is a copy from another node', () => {
     const wal = { kind: 'present', clusterId: observed().me.clusterId, memberId: id(1) } as const;
     waits(observed({ ...stopped(), data: data({ wal }) }), /a copy of that node's data/);
   });
 
-  it('of a member that somebody put in by hand becomes this node’s', () => {
+  it('is adopted if the data belongs to a manually added member of this node', () => {
     const byHand = cluster([0, 1], [0, 1], {
       members: [member(0), member(1), member(7, { peerURLs: ['https://10.0.0.2:2380'], node: 'etcd2' })],
     });
@@ -219,11 +219,11 @@ describe('etcd down with its data intact', () => {
   });
 });
 
-describe('etcd that ends again and again', () => {
+describe('a crash-looping etcd', () => {
   const ends = (corruptInARow: number, code: string) => ({ corruptInARow, code, text: `panic: ${code}` });
   const dying = stopped({ kind: 'restarting' });
 
-  it('in a message of damaged data, three times, is replaced', () => {
+  it('is replaced after three exits with a data corruption error', () => {
     waits(observed({ ...dying, exits: ends(2, 'walCrc') }), /2 of 3 attempts to start/);
     expect(stepOf(observed({ ...dying, exits: ends(3, 'walCrc') }))).toEqual({
       kind: 'beginRepair',
@@ -231,23 +231,23 @@ describe('etcd that ends again and again', () => {
     });
   });
 
-  it('in words that nobody knows is replaced where its files were read and are damaged', () => {
+  it('is replaced after unrecognized errors if inspection finds its files damaged', () => {
     expect(planHeal(observed({ ...dying, exits: ends(3, 'foundDamaged') })).decision).toMatchObject({
       rule: 'rejoinCorrupt',
       why: expect.stringContaining('unrecognized error'),
     });
   });
 
-  it('in the panic of a forgotten log is replaced at once', () => {
+  it('is replaced immediately after a tocommit panic, which indicates a lost raft log', () => {
     expect(stepOf(observed({ ...dying, exits: ends(1, 'tocommit') }))?.kind).toBe('beginRepair');
   });
 
-  it('for another reason is left to be started again', () => {
+  it('is not replaced if it exits for another reason', () => {
     expect(planHeal(observed({ ...dying, exits: ends(0, '') })).decision).toBeUndefined();
   });
 });
 
-describe('etcd that runs and does not answer', () => {
+describe('a running but unresponsive etcd', () => {
   const silentFor = (ms: number) =>
     ({
       own: { kind: 'silent', why: 'no answer' },
@@ -255,7 +255,7 @@ describe('etcd that runs and does not answer', () => {
       cluster: cluster([0, 1, 2], [0, 1]),
     }) as const;
 
-  it('is restarted after ten seconds, where the others have a quorum', () => {
+  it('is restarted after ten seconds if the other voters have quorum', () => {
     waits(observed(silentFor(5_000)), /restarted after 10 s/);
     expect(stepOf(observed(silentFor(11_000)))).toEqual({ kind: 'restartEtcd' });
     waits(observed({ ...silentFor(11_000), cluster: cluster([0, 1, 2], [0]) }), /1 of 3 voters/);
@@ -286,7 +286,7 @@ describe('etcd that runs and does not answer', () => {
     });
   });
 
-  it('is not, while a peer sees it healthy: then the way to it is what is wrong', () => {
+  it('is not restarted while a peer reports it healthy', () => {
     const sights = [{ node: 'etcd2', agent: 'up', agentForMs: 1, etcd: 'healthy', etcdForMs: 1 }] as const;
     waits(
       observed({ ...silentFor(11_000), peers: [peer(0, { sights: [...sights] }), peer(1)] }),
@@ -294,11 +294,11 @@ describe('etcd that runs and does not answer', () => {
     );
   });
 
-  it('is not, while it defragments', () => {
+  it('is not restarted during defragmentation', () => {
     waits(observed({ ...silentFor(11_000), data: data({ busy: 'db.tmp.123' }) }), /busy \(db\.tmp\.123\)/);
   });
 
-  it('is given twice as long after each restart that was in vain: it may be reading a long log', () => {
+  it('gets twice as long after each ineffective restart, because it may be replaying a long log', () => {
     const started = (vainRestarts: number, upMs: number) =>
       observed({
         ...silentFor(11_000),
@@ -312,7 +312,7 @@ describe('etcd that runs and does not answer', () => {
     expect(stepOf(started(20, 1_921_000))).toEqual({ kind: 'restartEtcd' });
   });
 
-  it('is not, while it has just started or its disk explains it', () => {
+  it('is not restarted shortly after it started or under disk I/O pressure', () => {
     expect(
       stepOf(observed({ ...silentFor(11_000), service: { ...observed().service, upMs: 20_000 } })),
     ).toBeUndefined();
@@ -320,8 +320,8 @@ describe('etcd that runs and does not answer', () => {
   });
 });
 
-describe('files of etcd', () => {
-  it('that are damaged are restored, those that cannot be are said', () => {
+describe("etcd's files", () => {
+  it('are restored if damaged, and reported if they cannot be restored', () => {
     expect(stepOf(observed({ files: { kind: 'damaged', which: ['/etc/etcd/etcd.conf'] } }))).toEqual({
       kind: 'restoreFiles',
     });
@@ -329,7 +329,7 @@ describe('files of etcd', () => {
   });
 });
 
-describe('an etcd that keeps crashing for a cause outside of its data', () => {
+describe('an etcd that keeps crashing for a reason unrelated to its data', () => {
   const crashing = (change: Partial<ObservedState> = {}) =>
     observed({
       service: { ...observed().service, kind: 'restarting', detail: 'exit status 1', forMs: 500 },
@@ -347,24 +347,24 @@ describe('an etcd that keeps crashing for a cause outside of its data', () => {
     ['portInUse', 'portInUse', 'bind: address already in use'],
     ['tls', 'certificate', 'tls: private key does not match public key'],
     ['', 'startsFail', 'words that nobody knows'],
-  ])('%s is told as %s, with its last words and the next start', (code, cause, text) => {
+  ])('reports error %s as cause %s, with the last log line and the next start time', (code, cause, text) => {
     const wait = waitOf(crashing({ exits: { corruptInARow: 0, code, text } }));
     expect(wait).toMatchObject({ rule: 'etcdCrashes', cause });
     expect(wait?.reason).toBe(`etcd exited 4 times in a row; next start in 8 s; last log line: ${text}`);
   });
 
-  it('and writes to a file, is told with the command that shows it', () => {
+  it('is reported with the command that shows its log file', () => {
     const logCommand = 'tail -n 100 /srv/agent/etcd.log';
     const service = { ...crashing().service, logCommand };
     expect(waitOf(crashing({ service }))?.evidence).toEqual({ ends: 4, log: logCommand });
   });
 
-  it('or whose program cannot be run, is told so', () => {
+  it('is reported with the cause "program" if its binary cannot be executed', () => {
     const crashes = { inARow: 1, notStarted: 'spawn /usr/bin/etcd ENOENT', againInMs: 100 };
     expect(waitOf(crashing({ crashes }))).toMatchObject({ cause: 'program' });
   });
 
-  it('is not told of once etcd runs for a while, nor of one end in unknown words, nor where the data is damaged', () => {
+  it('is not reported once it stays up, after a single unrecognized exit, or if its data is corrupt', () => {
     const runs = { ...observed().service, kind: 'active', upMs: 13_000 } as const;
     expect(waitOf(crashing({ service: runs, own: { kind: 'silent', why: 'no leader' } }))).toBeUndefined();
     const once = { inARow: 1, notStarted: undefined, againInMs: 100 };

@@ -8,27 +8,27 @@ const statuses = (version: string, dbSizeBytes = 20_480) =>
 const due = (change: Partial<ComparedMembers>, sinceMs: number, told = statuses('3.5.30')) =>
   pairToCompare(observed(change), told, sinceMs);
 
-describe('without an alarm, the keys of this member are compared', () => {
-  it('with those of the member that was started last, once', () => {
+describe("without an alarm, the local member's keys", () => {
+  it('are compared once with those of the most recently started member', () => {
     const peers = [peer(0, { etcdForMs: 40_000 }), peer(1)];
     expect(due({ peers }, 100_000)).toEqual([id(2), id(0)]);
     expect(due({ peers }, 30_000)).toBeUndefined();
   });
 
-  it('after every start of its own, and once an hour', () => {
+  it('are compared after every local start and once an hour', () => {
     const service = { ...observed().service, upMs: 31_000 };
     expect(due({ service }, Number.POSITIVE_INFINITY)).toEqual([id(2), id(0)]);
     expect(due({ service }, 1_000)).toBeUndefined();
     expect(due({}, hourMs)).toEqual([id(2), id(0)]);
   });
 
-  it('by one agent after the other: the third waits for half a minute', () => {
+  it('are compared on a staggered schedule, in which the third agent waits 30 seconds', () => {
     const peers = [peer(0, { etcdForMs: 20_000 }), peer(1)];
     expect(due({ peers }, hourMs)).toBeUndefined();
     expect(due({ peers, me: { ...observed().me, node: 'a' } }, hourMs)).toEqual([id(2), id(0)]);
   });
 
-  it('with nobody where it would cost much, mean nothing, or where a repair is under way', () => {
+  it('are not compared with a large database, a different version, a repair or no reachable peer', () => {
     expect(due({}, hourMs, statuses('3.5.30', 2 * 1024 ** 3))).toBeUndefined();
     expect(due({}, hourMs, statuses('3.5.15'))).toBeUndefined();
     expect(due({ journal: journal() }, hourMs)).toBeUndefined();

@@ -292,8 +292,8 @@ function always(
 
 const known = (seen: ObservedState) => seen.cluster as Known;
 
-describe('for every picture', () => {
-  it('the same picture gives the same plan', () => {
+describe('for every observed state', () => {
+  it('planning is deterministic', () => {
     fc.assert(
       fc.property(observedStates, (seen) => {
         expect(planHeal(seen)).toEqual(planHeal(structuredClone(seen)));
@@ -301,7 +301,7 @@ describe('for every picture', () => {
     );
   });
 
-  it('everything that waits has a name that the coordinator has advice for, and each name has its pictures', () => {
+  it('every wait uses a declared rule or cause name, and every declared name is reachable', () => {
     const seen = fc
       .sample(hindered, { numRuns: 15_000, seed: 20261218 })
       .flatMap((each) =>
@@ -319,7 +319,7 @@ describe('for every picture', () => {
     expect([...new Set(seen)].sort()).toEqual([...new Set<string>(names)].sort());
   });
 
-  it('without a readable cluster nothing is done but on this host, and nothing that is condemned', () => {
+  it('only local, non-destructive steps are planned if the cluster is unreadable', () => {
     const local = ['checkDisk', 'startEtcd', 'restoreFiles', 'abandonRepair', undefined];
     fc.assert(
       fc.property(
@@ -330,7 +330,7 @@ describe('for every picture', () => {
     );
   });
 
-  it('while paused nothing begins, and nothing is started but what the host asks for', () => {
+  it('during a pause, no repair begins and etcd starts only if the host requests it', () => {
     fc.assert(
       fc.property(observedStates, (seen) => {
         if (seen.pause === undefined || seen.journal !== undefined) return true;
@@ -347,30 +347,33 @@ describe('for every picture', () => {
     );
   });
 
-  it.each(['removeMember', 'takeBack'] as const)('%s leaves a quorum, and etcd is stopped before', (kind) => {
-    always(
-      kind,
-      (seen, { id: gone }) =>
-        guardQuorumWithout(known(seen), gone!).ok &&
-        !['active', 'activating', 'restarting'].includes(seen.service.kind),
-    );
-  });
+  it.each(['removeMember', 'takeBack'] as const)(
+    '%s preserves quorum and runs only while etcd is stopped',
+    (kind) => {
+      always(
+        kind,
+        (seen, { id: gone }) =>
+          guardQuorumWithout(known(seen), gone!).ok &&
+          !['active', 'activating', 'restarting'].includes(seen.service.kind),
+      );
+    },
+  );
 
-  it('removeMember takes nobody but this node', () => {
+  it("removeMember removes only this node's member", () => {
     always('removeMember', (seen, { id: gone }) => {
       const entry = known(seen).members.find((each) => each.id === gone);
       return entry?.node === 'etcd2';
     });
   });
 
-  it('addMember comes only when the old entry is gone, nobody else joins, and a quorum answers', () => {
+  it('addMember requires that the old entry is gone, no other member is joining and quorum exists', () => {
     always(
       'addMember',
       (seen) => failing(guardAdd(known(seen), seen, seen.journal!.oldId as MemberId)).length === 0,
     );
   });
 
-  it('data is moved aside only when its entry is gone, and nothing runs on it', () => {
+  it('data is quarantined only if its member entry is gone and etcd is stopped', () => {
     always('quarantineData', (seen) => {
       const gone = !known(seen).members.some(({ id: each }) => each === seen.journal!.oldId);
       const strange = seen.journal!.newId !== undefined;
@@ -382,7 +385,7 @@ describe('for every picture', () => {
     });
   });
 
-  it('startJoin is a first start, under an entry that every peer lists', () => {
+  it('startJoin runs only without a WAL, for an unstarted entry that every peer lists', () => {
     always('startJoin', (seen, { id: entry }) => {
       const { local, members } = known(seen);
       return (
@@ -395,7 +398,7 @@ describe('for every picture', () => {
     });
   });
 
-  it('etcd is started on its own data only: of this cluster, of this member, and not behind', () => {
+  it('etcd starts only on data that belongs to this cluster and member and is not behind', () => {
     always('startEtcd', (seen) => {
       const { wal } = seen.data;
       const mine = wal.kind === 'present' && wal.clusterId === clusterId && wal.memberId === seen.me.memberId;
@@ -405,11 +408,11 @@ describe('for every picture', () => {
     });
   });
 
-  it('promotion leaves a quorum of the enlarged cluster', () => {
+  it('promotion preserves quorum in the enlarged cluster', () => {
     always('promote', (seen, { id: learner }) => guardPromote(known(seen), learner!).ok);
   });
 
-  it('a running etcd is restarted only where the others are enough', () => {
+  it('a running etcd is restarted only if the other voters have quorum', () => {
     always('restartEtcd', (seen) => guardQuorumWithout(known(seen), id(2)).ok);
   });
 });

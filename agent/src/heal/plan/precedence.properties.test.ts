@@ -83,7 +83,7 @@ function play(draw: () => number): readonly Stop[] {
   return stops;
 }
 
-it('no agent looks before the stop of another one has ended, and each has its turn', () => {
+it('every agent stops its member, based on a poll that began after the previous stop finished', () => {
   fc.assert(
     fc.property(fc.integer(), (seed) => {
       const stops = play(drawFrom(seed));

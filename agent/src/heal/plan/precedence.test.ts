@@ -18,35 +18,35 @@ const turn = (peers: ObservedState['peers'], own = old, known = running) =>
   guardPrecedence({ me: { ...observed().me, node: 'etcd1' }, peers, cluster: known }, own).ok;
 
 describe('without a lock', () => {
-  it('one that sees no other claim goes at once', () => {
+  it('an agent proceeds immediately if no peer has a claim', () => {
     expect(turn([peer(0), peer(2)], fresh)).toBe(true);
     expect(turn([peer(0, { ...repairing, paused: true }), peer(2)], fresh)).toBe(true);
   });
 
-  it('of two that claim, the first by name goes, once its claim is old enough to be known', () => {
+  it('if two agents have claims, the first by name proceeds once its claim has had time to propagate', () => {
     expect(turn([peer(0, { intent: 'rejoin' }), peer(2)])).toBe(false);
     expect(turn([peer(0), peer(2, repairing)])).toBe(true);
     expect(turn([peer(0), peer(2, repairing)], fresh)).toBe(false);
   });
 
-  it('a member that does not serve goes before one that does, whatever their names', () => {
+  it('an unhealthy member takes precedence over a serving one, regardless of name', () => {
     expect(turn([peer(0), peer(2, { ...repairing, etcd: 'unhealthy' })])).toBe(false);
     expect(turn([peer(0, repairing), peer(2)], { claim: 'ofSilent', forMs: 10_000 })).toBe(true);
     expect(turn([peer(0, repairing), peer(2)], { claim: 'ofSilent', forMs: 0 })).toBe(false);
   });
 
-  it('a read that fails once, on either side, gives nobody the turn', () => {
+  it('a single failed read on either member does not change precedence', () => {
     expect(turn([peer(0, repairing), peer(2)], old, cluster([0, 1, 2], [0, 2]))).toBe(false);
     expect(turn([peer(0, repairing), peer(2)], old, cluster([0, 1, 2], [1, 2]))).toBe(false);
   });
 
-  it('one whose member was removed is not waited for, nor while it joins again', () => {
+  it('an agent does not wait for a peer whose member is removed or is rejoining as a learner', () => {
     expect(turn([peer(0, repairing), peer(2)], fresh, cluster([1, 2], [1, 2]))).toBe(true);
     const joining = [member(0, { role: 'learner' }), member(1), member(2)];
     expect(turn([peer(0, repairing), peer(2)], fresh, { ...running, members: joining })).toBe(true);
   });
 
-  it('of an agent that is silent or has not looked yet nobody can tell, while its etcd is healthy', () => {
+  it('an unreachable or newly started agent blocks others while its etcd is healthy', () => {
     const silent = { node: 'etcd2', kind: 'silent', why: 'timeout', forMs: 9_000 } as const;
     for (const unheard of [silent, peer(2, { bootstrapId: null })]) {
       expect(turn([peer(0), unheard])).toBe(false);
@@ -54,16 +54,16 @@ describe('without a lock', () => {
     }
   });
 
-  it("an operator's restart gives way to every claim", () => {
+  it("an operator's restart yields to every claim", () => {
     expect(turn([peer(0), peer(2, repairing)], noClaim)).toBe(false);
     expect(turn([peer(0), peer(2)], noClaim)).toBe(true);
   });
 });
 
-describe('a claim that others can read', () => {
+describe('a reported claim', () => {
   const { view } = peer(0, repairing) as Extract<ReturnType<typeof peer>, { kind: 'up' }>;
 
-  it('is as old as the first one that goes as late, so that an etcd that comes and goes does not wait for good', () => {
+  it("keeps its age while etcd's health flaps, so that the agent does not wait indefinitely", () => {
     const claim = new ReportedClaim();
     claim.report(claimOf(view), 1_000);
     claim.report(claimOf({ ...view, etcd: 'unhealthy' }), 5_000);
@@ -72,7 +72,7 @@ describe('a claim that others can read', () => {
     expect(claim.reported(11_000)).toEqual({ claim: 'ofServing', forMs: 10_000 });
   });
 
-  it('begins anew after a pause', () => {
+  it('restarts from age zero after a pause', () => {
     const claim = new ReportedClaim();
     claim.report(claimOf(view), 1_000);
     claim.report(claimOf({ ...view, paused: true }), 2_000);
@@ -82,7 +82,7 @@ describe('a claim that others can read', () => {
   });
 });
 
-it("for as long as a lock lives, those that had one and those that go without it keep out of each other's way", () => {
+it('LockRefusals reports how long the lock has been refused, and resets 10 s after the last refusal', () => {
   const refusals = new LockRefusals();
   expect(refusals.forMs(1_000)).toBeUndefined();
   refusals.note(20_000);

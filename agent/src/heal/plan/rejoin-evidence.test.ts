@@ -5,26 +5,26 @@ import { planHeal } from './plan-heal.js';
 import { cluster, id, member, observed, peer, silent, stopped, wiped } from './testdata/observed-states.js';
 import { me, stepOf, waits } from './testdata/plan-assertions.js';
 
-describe('data gone', () => {
-  it('begins a repair of the member that was there', () => {
+describe('missing data', () => {
+  it("triggers a repair of the node's member", () => {
     expect(planHeal(wiped())).toMatchObject({
       decision: { rule: 'rejoinDataGone', step: { kind: 'beginRepair', oldId: id(2) } },
       intent: 'rejoin',
     });
   });
 
-  it('under an etcd that still runs begins one too', () => {
+  it('triggers a repair even while etcd is still running', () => {
     const { data: gone, durations } = wiped();
     expect(stepOf(observed({ data: gone, durations }))).toEqual({ kind: 'beginRepair', oldId: id(2) });
   });
 
-  it('begins one where somebody has added a new entry for this node that nobody has started', () => {
+  it('triggers a repair if an unstarted entry was added manually for this node', () => {
     const added = member(9, { name: '', started: false, node: 'etcd2', peerURLs: ['https://10.0.0.2:2380'] });
     const list = cluster([0, 1], [0, 1], { members: [member(0), member(1), added] });
     expect(stepOf(wiped({ cluster: list }))).toEqual({ kind: 'beginRepair', oldId: id(2) });
   });
 
-  it('under an etcd that somebody had made another member of meanwhile replaces that member', () => {
+  it('triggers a repair of the current member if etcd runs with a manually replaced member ID', () => {
     const other = member(9, { name: 'etcd2', node: 'etcd2', peerURLs: ['https://10.0.0.2:2380'] });
     const list = cluster([0, 1], [0, 1, 9], { members: [member(0), member(1), other] });
     const own = { ...observed().own, memberId: id(9) } as ObservedState['own'];
@@ -35,15 +35,15 @@ describe('data gone', () => {
     });
   });
 
-  it('that was seen a moment ago is watched first', () => {
+  it('does not trigger a repair immediately after it is detected', () => {
     waits(wiped({ durations: { dataGone: 300 } }), /missing for 0.3 s/);
   });
 
-  it('on another file system waits for a person: it may be an unmounted volume', () => {
+  it('requires an operator if the file system has changed, because a volume may be unmounted', () => {
     waits(wiped({ data: { ...wiped().data, fileSystem: 'other' } }), /accept-disk/);
   });
 
-  it('where the cluster cannot be read waits, and says that it wants to rejoin', () => {
+  it('announces the intent to rejoin but waits while the cluster is unreadable', () => {
     const seen = wiped({ cluster: { kind: 'unknown', why: 'no leader', answering: 2 } });
     waits(seen, /no leader/);
     expect(planHeal(seen).intent).toBe('rejoin');
@@ -51,21 +51,25 @@ describe('data gone', () => {
 
   it.each<[string, Partial<ObservedState>, RegExp]>([
     [
-      'paused',
+      'healing is paused',
       { pause: { until: '2026-11-25T13:00:00Z', reason: 'disk swap', by: 'ann' } },
       /paused until .* by ann: disk swap/,
     ],
-    ['told to watch only', { policy: { ...observed().policy, mode: 'watch' } }, /mode is watch/],
-    ['just started', { watchedMs: 1_000 }, /watched: .* 1 s \(5 s/],
+    ['the healing mode is watch', { policy: { ...observed().policy, mode: 'watch' } }, /mode is watch/],
+    ['the agent has just started', { watchedMs: 1_000 }, /watched: .* 1 s \(5 s/],
     [
-      'without a valid certificate',
+      'the certificate has expired',
       { me: me({ certificate: { usable: false, why: 'expired' } }) },
       /certificate: expired/,
     ],
-    ['without room for the data', { me: me({ freeBytes: 1_000_000 }) }, /room: 977 KiB of disk space free/],
-    ['not wanted any more', { me: me({ unwantedBy: 'generation 7 does not want it' }) }, /generation 7/],
+    ['disk space is insufficient', { me: me({ freeBytes: 1_000_000 }) }, /room: 977 KiB of disk space free/],
     [
-      'while another member joins',
+      'the node was removed from the topology',
+      { me: me({ unwantedBy: 'generation 7 does not want it' }) },
+      /generation 7/,
+    ],
+    [
+      'another member is joining',
       {
         cluster: cluster([0, 1, 2], [0, 1], {
           members: [member(0), member(1), member(2), member(3, { role: 'learner' })],
@@ -73,10 +77,10 @@ describe('data gone', () => {
       },
       /joining: etcd3 \(learner\)/,
     ],
-    ['with one healthy voter left', { cluster: cluster([0, 1, 2], [0]) }, /quorum: 1 of 3 .* 2 needed/],
-    ['of two voters', { cluster: cluster([0, 2], [0]) }, /quorum: at least three/],
+    ['only one voter is healthy', { cluster: cluster([0, 1, 2], [0]) }, /quorum: 1 of 3 .* 2 needed/],
+    ['the cluster has only two voters', { cluster: cluster([0, 2], [0]) }, /quorum: at least three/],
     [
-      'after a repair that did not hold',
+      'the previous repair has just finished',
       {
         history: [
           {
@@ -88,11 +92,11 @@ describe('data gone', () => {
       },
       /notFlapping: .*next repair in 40 s/,
     ],
-  ])('on a node that is %s waits and says so', (_, change, reason) => {
+  ])('is not repaired, and the reason is reported, if %s', (_, change, reason) => {
     waits(wiped(change), reason);
   });
 
-  it('three times within a day, each soon after the last, waits for a person', () => {
+  it('requires an operator after three repairs in quick succession', () => {
     const now = observed().wallMs;
     const history = [30, 20, 10].map((minutes) => ({
       rule: 'rejoinDataGone',
@@ -105,14 +109,14 @@ describe('data gone', () => {
     );
   });
 
-  it('on five nodes, with one silent, is not removed where that one would keep it from being added again', () => {
+  it('is not repaired on five nodes if an unreachable member would block adding the member again', () => {
     const five = cluster([0, 1, 2, 3, 4], [0, 1, 3]);
     const peers = [peer(0), peer(1), peer(3), silent(4)];
     waits(wiped({ cluster: five, peers }), /while etcd4 is not connected.*member remove etcd4/);
     expect(stepOf(wiped({ cluster: five, peers, me: me({ addNeeds: 'quorum' }) }))?.kind).toBe('beginRepair');
   });
 
-  it('after a stop by hand is not replaced meanwhile', () => {
+  it('is not repaired while etcd is stopped manually', () => {
     const byHand = {
       kind: 'inactive',
       enabled: 'yes',
@@ -127,20 +131,20 @@ describe('data gone', () => {
     waits(wiped({ service: byHand }), /stopped manually and its WAL is missing/);
   });
 
-  it('held back by more than the cluster does not tell others that it is about to rejoin', () => {
+  it('announces the intent to rejoin during agent startup, but not during a pause', () => {
     const pause = { until: '2026-11-25T13:00:00Z', reason: 'r', by: 'b' };
     expect(planHeal(wiped({ pause })).intent).toBe('none');
     expect(planHeal(wiped({ watchedMs: 1_000 })).intent).toBe('rejoin');
   });
 
-  it('on five nodes, with another that wants to rejoin too, goes on: both are removed before either is added', () => {
+  it('is repaired on five nodes even if another member also needs to rejoin', () => {
     const five = cluster([0, 1, 2, 3, 4], [0, 1, 3]);
     const peers = [peer(0), peer(1), peer(3), peer(4, { etcd: 'down', intent: 'rejoin' })];
     expect(stepOf(wiped({ cluster: five, peers }))?.kind).toBe('beginRepair');
   });
 });
 
-describe('removed by other hands', () => {
+describe('an externally removed member', () => {
   const gone = (change: Partial<ObservedState> = {}) =>
     observed({
       ...stopped({ kind: 'restarting' }),
@@ -154,7 +158,7 @@ describe('removed by other hands', () => {
     expect(stepOf(gone())).toEqual({ kind: 'beginRepair', oldId: id(2) });
   });
 
-  it('stays out where an operator wanted it, and its etcd is stopped', () => {
+  it('is stopped and does not rejoin if an operator removed it intentionally', () => {
     const unwanted = { me: me({ unwantedBy: 'generation 9 does not want this node' }) };
     expect(stepOf(gone(unwanted))).toEqual({ kind: 'stopEtcd' });
     waits(gone({ ...unwanted, service: stopped().service }), /removed intentionally: generation 9/);
@@ -178,7 +182,7 @@ describe('a CORRUPT alarm', () => {
       ...change,
     });
 
-  it('replaces this node where its keys alone differ from a quorum', () => {
+  it('replaces the local member if only its keys differ from those of a quorum', () => {
     const seen = alarmed({
       hashes: { kind: 'differ', others: [id(2)], agreeing: 2 },
       durations: { hashDiffers: 6_000 },
@@ -187,20 +191,20 @@ describe('a CORRUPT alarm', () => {
   });
 
   it.each<[string, ObservedState['hashes']]>([
-    ['another differs', { kind: 'differ', others: [id(1)], agreeing: 2 }],
+    ['another member differs', { kind: 'differ', others: [id(1)], agreeing: 2 }],
     ['there is no majority', { kind: 'unclear', why: 'no quorum of voters has the same keys' }],
-  ])('is only reported where %s', (_, hashes) => {
+  ])('is only reported if %s', (_, hashes) => {
     waits(alarmed({ hashes, durations: { hashDiffers: 6_000 } }), /corrupt/i);
   });
 
-  it('is taken back by one agent when all keys are equal again', () => {
+  it('is disarmed by a single agent once all hashes match', () => {
     const hashes = { kind: 'equal', voters: 3 } as const;
     expect(stepOf(alarmed({ hashes }))).toBeUndefined();
     expect(stepOf(alarmed({ hashes, me: me({ node: 'etcd0' }) }))?.kind).toBe('disarm');
   });
 });
 
-describe('keys that differ without an alarm', () => {
+describe('a hash mismatch without an alarm', () => {
   const differing = (others: readonly number[], change: Partial<ObservedState> = {}) =>
     observed({
       hashes: { kind: 'differ', others: others.map(id), agreeing: 2 },
@@ -208,12 +212,12 @@ describe('keys that differ without an alarm', () => {
       ...change,
     });
 
-  it('replace the member that differs alone, and no other', () => {
+  it('is repaired only by the agent of the divergent member', () => {
     expect(stepOf(differing([2]))).toEqual({ kind: 'beginRepair', oldId: id(2) });
     waits(differing([1]), /corruptAlarm: the data on .*1 differ/);
   });
 
-  it('replace nobody without the others, or where no entry could be added again', () => {
+  it('is not repaired if the other voters lack quorum or the member could not be added again', () => {
     waits(differing([2], { cluster: cluster([0, 1, 2], [0, 2]) }), /quorum: 1 of 3/);
     const five = cluster([0, 1, 2, 3, 4], [0, 1, 2, 3]);
     waits(
@@ -222,7 +226,7 @@ describe('keys that differ without an alarm', () => {
     );
   });
 
-  it('of which no quorum is equal are left to a person', () => {
+  it('requires an operator if no quorum has matching hashes', () => {
     waits(observed({ hashes: { kind: 'unclear', why: 'a person must choose' } }), /a person must choose/);
   });
 });
@@ -235,7 +239,7 @@ describe('a reinstalled host', () => {
       durations: { [`inactive:${id(2)}`]: inactive },
     });
 
-  it('takes the place of its former member once nobody sees that one alive', () => {
+  it('replaces its previous member once that member has been inactive for long enough', () => {
     waits(fresh(3_000), /two hosts with the same name/);
     expect(stepOf(fresh(11_000))).toEqual({ kind: 'beginRepair', oldId: id(2) });
   });

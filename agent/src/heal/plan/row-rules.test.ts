@@ -13,7 +13,7 @@ function wrong(change: Partial<Wrong>, more: Partial<ObservedState> = {}): Obser
   });
 }
 
-it('a voter that the database shows as a learner has its row written anew, once that has been so for a while', () => {
+it('a voter stored as a learner in the database has its row rewritten if the mismatch persists', () => {
   expect(planHeal(wrong({})).decision?.step).toEqual({ kind: 'writeRow', id: id(1) });
   expect(planHeal(wrong({}, { durations: { rowsWrong: 200 } }))).toMatchObject({
     decision: undefined,
@@ -21,20 +21,20 @@ it('a voter that the database shows as a learner has its row written anew, once 
   });
 });
 
-it('rows of members that are gone go with that of any voter', () => {
+it("stale rows of removed members are cleared by rewriting a voter's row", () => {
   expect(planHeal(wrong({ learners: [], former: [id(7)] })).decision?.step).toEqual({
     kind: 'writeRow',
     id: id(0),
   });
 });
 
-it('an etcd that does not write them is reported, and later rules and starts are not held up', () => {
+it('wrong rows are only reported if this etcd version cannot rewrite them', () => {
   const plan = planHeal(wrong({ writes: false }));
   expect(plan.decision).toBeUndefined();
   expect(plan.waiting).toMatchObject([{ rule: 'memberRows', evidence: { learners: 1, former: 0 } }]);
 });
 
-it('nothing is written without a list of the cluster, nor for a member that is a learner by it', () => {
+it('no row is written if the member list is unavailable or shows the member as a learner', () => {
   const unknown: ObservedState['cluster'] = { kind: 'unknown', why: 'no quorum', answering: 1 };
   expect(planHeal(wrong({}, { cluster: unknown })).decision).toBeUndefined();
   const known = cluster([0, 1, 2], [0, 1, 2]);

@@ -5,7 +5,7 @@ import { explainPackageFailure, packageSteps } from './package-commands.js';
 const choose = (osRelease: string, programs: readonly string[] = packagePrograms) =>
   packageChoice({ osRelease, programs, systemd: true });
 
-describe('the package manager of a host', () => {
+describe('package manager selection', () => {
   it.each([
     ['Debian 12', 'ID=debian\nVERSION_ID="12"\n', 'apt'],
     ['Ubuntu', 'ID=ubuntu\nID_LIKE=debian\n', 'apt'],
@@ -13,28 +13,28 @@ describe('the package manager of a host', () => {
     ['CentOS Stream', 'ID="centos"\nID_LIKE="rhel fedora"\n', 'dnf'],
     ['Fedora', 'ID=fedora\n', 'dnf'],
     ['RHEL', "ID='rhel'\n", 'dnf'],
-  ])('of %s', (_name, osRelease, manager) => {
+  ])('selects the native package manager on %s', (_name, osRelease, manager) => {
     expect(choose(osRelease)).toMatchObject({ kind: 'available', manager });
   });
 
-  it('of a CentOS without dnf is yum', () => {
+  it('selects yum on CentOS without dnf', () => {
     expect(choose('ID="centos"\n', ['/usr/bin/yum'])).toMatchObject({ manager: 'yum', packages: ['etcd'] });
   });
 
-  it('of a Debian is apt though dnf is there too', () => {
+  it('selects apt on Debian even if dnf is installed', () => {
     expect(choose('ID=debian\n')).toMatchObject({ manager: 'apt', packages: ['etcd-server', 'etcd-client'] });
   });
 
   it.each([
     ['an unknown system', 'ID=alpine\n', packagePrograms],
     ['no os-release', '', packagePrograms],
-    ['a Debian without apt', 'ID=debian\n', []],
-    ['an EL without both', 'ID=rhel\n', ['/usr/bin/apt-get']],
-  ])('is none on %s, with the reason', (_name, osRelease, programs) => {
+    ['Debian without apt', 'ID=debian\n', []],
+    ['RHEL without dnf or yum', 'ID=rhel\n', ['/usr/bin/apt-get']],
+  ])('reports why no package manager is available with %s', (_name, osRelease, programs) => {
     expect(choose(osRelease, programs)).toEqual({ kind: 'unavailable', why: expect.stringMatching(/\w+/) });
   });
 
-  it('is none where systemd does not run', () => {
+  it('reports that package installation requires systemd', () => {
     const choice = packageChoice({ osRelease: 'ID=debian\n', programs: packagePrograms, systemd: false });
     expect(choice).toMatchObject({
       kind: 'unavailable',
@@ -43,8 +43,8 @@ describe('the package manager of a host', () => {
   });
 });
 
-describe('the command lines', () => {
-  it('are these and no others', () => {
+describe('package installation steps', () => {
+  it('run exactly the expected commands', () => {
     const lines = (['apt', 'dnf', 'yum'] as const).flatMap((manager) =>
       packageSteps(manager, true).map(({ argv }) =>
         argv.filter((word) => !/^(-o$|\w+::)/.test(word)).join(' '),
@@ -59,7 +59,7 @@ describe('the command lines', () => {
     ]);
   });
 
-  it('mend what is half installed only after an installation of ours', () => {
+  it("skip dpkg recovery unless the agent's own installation was interrupted", () => {
     expect(packageSteps('apt', false).map(({ name }) => name)).toEqual([
       'etcd-agent-apt-update',
       'etcd-agent-apt-install',
@@ -67,7 +67,7 @@ describe('the command lines', () => {
   });
 });
 
-describe('what a package manager complains of', () => {
+describe('explainPackageFailure', () => {
   it.each([
     ['E: Unable to locate package etcd-server', /no etcd package/],
     ['Error: Unable to find a match: etcd', /no etcd package/],
@@ -88,7 +88,7 @@ describe('what a package manager complains of', () => {
     // An excerpt from the repository settings that dnf prints when the signing key is missing.
     ['Problem repository: [baseos]\nip_resolve: whatever\n', /the package manager failed/],
     ['something else', /failed/],
-  ])('%j', (tail, cause) => {
+  ])('gives a cause and a next step for %j', (tail, cause) => {
     expect(explainPackageFailure(tail)).toEqual({
       cause: expect.stringMatching(cause),
       next: expect.stringMatching(/\w+/),

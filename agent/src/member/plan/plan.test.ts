@@ -56,19 +56,19 @@ function after(local: Local, step: Step): Local {
   }
 }
 
-describe('whatever is observed', () => {
-  it('every value is tried, and every step occurs among the plans', () => {
+describe('for every observation', () => {
+  it('the enumeration is complete and produces every step kind', () => {
     expect(all).toHaveLength(2 * 5 * 2 * 4 * 4 * 2 * 2);
     expect(new Set(planned.flatMap(({ decided }) => kinds(decided)))).toEqual(
       new Set(['recordBegun', 'flipConf', 'removePermit']),
     );
   });
 
-  it('etcd.conf is not flipped to existing without a WAL of our own', () => {
+  it('etcd.conf is not switched to "existing" unless the member has its own WAL', () => {
     expect(exceptions((local, decided) => !does(decided, 'flipConf') || ourWal(local))).toEqual([]);
   });
 
-  it('etcd.conf is flipped as soon as there is a WAL of our own, and only from new', () => {
+  it('etcd.conf is switched from "new" to "existing" as soon as the member has its own WAL', () => {
     expect(
       exceptions(
         (local, decided) =>
@@ -77,7 +77,7 @@ describe('whatever is observed', () => {
     ).toEqual([]);
   });
 
-  it('a permit is not kept when a WAL exists', () => {
+  it('the first-start permit is removed once a WAL exists', () => {
     expect(
       exceptions(
         (local, decided) =>
@@ -86,7 +86,7 @@ describe('whatever is observed', () => {
     ).toEqual([]);
   });
 
-  it('a permit is not kept when nothing is being started', () => {
+  it('the first-start permit is removed if etcd is not starting', () => {
     expect(
       exceptions(
         (local, decided) => !(local.firstStartPermit && !local.etcdMoves) || does(decided, 'removePermit'),
@@ -94,7 +94,7 @@ describe('whatever is observed', () => {
     ).toEqual([]);
   });
 
-  it('a permit is not taken from a start that is under way without a WAL, and the plan says what it waits for', () => {
+  it('the first-start permit is kept, with a reported wait, while etcd is starting without a WAL', () => {
     const underWay = planned.filter(
       ({ local }) => local.firstStartPermit && local.etcdMoves && !local.dataDir.hasWal,
     );
@@ -108,13 +108,13 @@ describe('whatever is observed', () => {
     }
   });
 
-  it('a permit that is not there is not removed', () => {
+  it('no removal is planned if there is no first-start permit', () => {
     expect(exceptions((local, decided) => local.firstStartPermit || !does(decided, 'removePermit'))).toEqual(
       [],
     );
   });
 
-  it('a data dir counts as begun whenever there is a WAL of our own, whatever was remembered, and never goes back', () => {
+  it('the stage "begun" is recorded exactly when the member has its own WAL and the stage differs', () => {
     expect(
       exceptions(
         (local, decided) => does(decided, 'recordBegun') === (ourWal(local) && local.stage !== 'begun'),
@@ -122,7 +122,7 @@ describe('whatever is observed', () => {
     ).toEqual([]);
   });
 
-  it('a foreign, missing, empty or unknown data dir leads to no step but taking the permit back', () => {
+  it('a foreign, missing, empty or unknown data directory leads only to removal of the permit', () => {
     expect(
       exceptions(
         (local, decided) =>
@@ -131,7 +131,7 @@ describe('whatever is observed', () => {
     ).toEqual([]);
   });
 
-  it('what must be remembered comes before the flip, and the permit goes last', () => {
+  it('the stage is recorded first, then etcd.conf is switched, then the permit is removed', () => {
     const order = ['recordBegun', 'flipConf', 'removePermit'];
     expect(
       exceptions((_local, decided) => {
@@ -141,12 +141,12 @@ describe('whatever is observed', () => {
     ).toEqual([]);
   });
 
-  it('nothing is done while an operation over the whole cluster is under way', () => {
+  it('nothing is planned during a cluster-wide operation', () => {
     for (const { local } of planned)
       expect(plan({ ...local, isUnderOperation: true })).toEqual({ steps: [], waiting: [] });
   });
 
-  it('the same observation gives the same plan, and is left as it was', () => {
+  it('planning is deterministic and does not mutate its input', () => {
     for (const { local, decided } of planned) {
       const frozen = Object.freeze({ ...local, dataDir: Object.freeze({ ...local.dataDir }) });
       expect(plan(frozen)).toEqual(decided);
@@ -165,7 +165,7 @@ describe('whatever is observed', () => {
 });
 
 describe('after a crash between any two steps', () => {
-  it('the next plan does exactly what was left, and then nothing', () => {
+  it('the next plan contains exactly the remaining steps', () => {
     for (const { local, decided } of planned) {
       let seen = local;
       for (const [index, step] of decided.steps.entries()) {
@@ -176,7 +176,7 @@ describe('after a crash between any two steps', () => {
     }
   });
 
-  it('there is never a moment with a WAL, no permit and etcd.conf still new, if the permit was there before', () => {
+  it('the permit is never removed while etcd.conf says "new" or the stage is "claimed"', () => {
     for (const { local, decided } of planned) {
       if (!local.hasSpec || !ourWal(local) || !local.firstStartPermit) continue;
       let seen = local;

@@ -88,7 +88,7 @@ test.each([
   ],
   ['the member list is changing', assessment({ cluster: unknown }, [1, 3]), 'degraded', 0],
   ['no member serves reads', assessment({ cluster: unknown }, []), 'no_quorum', 0],
-])('the health if %s', (_, assessment, state, tolerated) => {
+])('reports cluster health and tolerated failures if %s', (_, assessment, state, tolerated) => {
   expect(metrics({ assessment })).toMatchObject({
     [`cluster_health ${state}`]: 1,
     cluster_failures_tolerated: tolerated,
@@ -105,7 +105,7 @@ test('a stale observation and a removed node report no health', () => {
     ).toEqual([]);
 });
 
-test('only known waits become labels, and only some need a person', () => {
+test('only known waits become labels, and only some require an operator', () => {
   const wait = (rule: string, cause?: string) => ({ rule, reason: '', ...(cause && { cause }) });
   const passing = metrics({ localWaits: [wait('startEtcd', 'stoppedByHand'), wait('anythingElse')] });
   expect(passing).toMatchObject({ 'repair_blocked startEtcd stoppedByHand false': 1, person_needed: 0 });

@@ -34,13 +34,13 @@ test('a throwaway etcd gets the real options, but no real path or address', () =
   expect(text).not.toMatch(/192\.0\.2|\/live/);
 });
 
-test('it sends no traces to the default collector', () => {
+test('a throwaway etcd sends no traces to the default collector', () => {
   expect(conf({ options: { ETCD_ENABLE_DISTRIBUTED_TRACING: 'true' } })).toContain(
     'ETCD_DISTRIBUTED_TRACING_ADDRESS="127.0.0.1:40002"',
   );
 });
 
-test('timing that etcd would reject is refused, although the election is shortened', () => {
+test('timing that etcd would reject is refused, even though the election timeout is overridden', () => {
   expect(conf({})).toContain('ETCD_ELECTION_TIMEOUT="50"');
   expect(() => conf({ electionTimeout: 2000 })).toThrow(
     expect.objectContaining({

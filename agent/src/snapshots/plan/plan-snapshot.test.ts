@@ -26,73 +26,77 @@ const situation = (me: Candidate, peers: Candidate[], more: Partial<SnapshotSitu
 });
 
 it.each<[string, SnapshotSituation, RegExp]>([
-  ['a younger one of a peer', situation(node('b', 30), [node('a', 2)]), /the next is due in 4 h/],
-  ['none at all', situation(node('a', null), [node('b', null)]), /^take: no snapshot exists/],
+  ['a peer has a recent one', situation(node('b', 30), [node('a', 2)]), /the next is due in 4 h/],
+  ['none exists', situation(node('a', null), [node('b', null)]), /^take: no snapshot exists/],
   [
-    'none at all, and another is before it',
+    'none exists and a peer ranks first',
     situation(node('b', null), [node('a', null)], { watchedMs: 11_000 }),
     /waiting for a to/,
   ],
   [
-    'the oldest of all here',
+    'this node has the oldest one',
     situation(node('c', 12), [node('a', 6.01), node('b', 9)]),
     /^take: the latest snapshot is/,
   ],
   [
-    'a follower before it',
+    'a follower ranks ahead of this leader',
     situation(node('a', 12, { leads: true }), [node('b', 6.01)]),
     /waiting for b to.*takes over/,
   ],
-  ['a follower that did nothing', situation(node('a', 12, { leads: true }), [node('b', 6.2)]), /^take/],
+  ['a follower missed its turn', situation(node('a', 12, { leads: true }), [node('b', 6.2)]), /^take/],
   [
-    'a follower that cannot',
+    'the follower is not eligible',
     situation(node('a', 12, { leads: true }), [node('b', 6.01, { eligible: false })]),
     /^take/,
   ],
   [
-    "an older agent's snapshot from before a restore",
+    "an older agent's snapshot predates a restore",
     situation(node('b', null), [node('a', 2)], { isRestored: true, historyAgeMs: 5_000 }),
     /^take: no snapshot exists since the last restore/,
   ],
   [
-    "a peer's snapshot from after a restore",
+    'a peer has a snapshot from after a restore',
     situation(node('b', null), [node('a', 2)], { isRestored: true, historyAgeMs: 3 * hourMs }),
     /the next is due in 4 h/,
   ],
   [
-    'a restore on new hosts, and a first-ranked agent that does nothing',
+    'the first-ranked agent takes none after a restore on new hosts',
     situation(node('b', null), [node('a', null)], { isRestored: true, watchedMs: 13_000 }),
     /^take/,
   ],
-  ['no peer that answers', situation(node('b', 6.01), []), /^take/],
+  ['no peer responds', situation(node('b', 6.01), []), /^take/],
   [
-    'an etcd that has lost touch',
+    'the local etcd cannot serve reads',
     situation(node('a', 12, { eligible: false }), []),
     /cannot serve linearizable reads/,
   ],
   [
-    'too little room',
+    'disk space is low',
     situation(node('a', 12), [], { freeBytes: 2 * 1024 ** 3 }),
     /^notable: .* 2\.00 GiB free/,
   ],
   [
-    'a failure a moment ago',
+    'an attempt has just failed',
     situation(node('a', 12), [], { failures: 2, failedAgoMs: 50_000 }),
     /retry delay is 2 min/,
   ],
-  ['a failure long ago', situation(node('a', 12), [], { failures: 20, failedAgoMs: hourMs }), /^take/],
   [
-    'an agent that has just begun',
+    'the last failure was an hour ago',
+    situation(node('a', 12), [], { failures: 20, failedAgoMs: hourMs }),
+    /^take/,
+  ],
+  [
+    'the agent has just started',
     situation(node('a', null), [], { watchedMs: 5_000 }),
     /monitored the cluster for only 5 s/,
   ],
-])('with %s', (_what, given, said) => {
+])('decides whether to take a snapshot if %s', (_what, given, said) => {
   const decision = planSnapshot(given);
   const mark = decision.kind === 'take' ? 'take' : decision.notable ? 'notable' : 'wait';
   expect(`${mark}: ${decision.why}`).toMatch(said);
 });
 
-it('at one moment all agents see, at most one that is in time takes it, and somebody does in the end', () => {
+it('exactly one agent takes a snapshot when it is due, and every agent would an hour later', () => {
   const candidates = fc.uniqueArray(
     fc.record({
       node: fc.constantFrom('a', 'b', 'c', 'd', 'e'),

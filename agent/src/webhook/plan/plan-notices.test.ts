@@ -33,7 +33,7 @@ function replay(minutes: readonly (Findings | undefined | 'restart')[]): string[
 const times = <T>(count: number, value: T): T[] => Array(count).fill(value);
 const fired = '5 firing prod/nodeUnreachable/a';
 
-test('a problem is reported once after the delay, and resolved a minute after its end', () => {
+test('a problem is reported once after the delay, and resolved a minute after it clears', () => {
   expect(replay([...times(10, down('a')), ...times(5, none)])).toEqual([
     fired,
     '11 resolved prod/nodeUnreachable/a',
@@ -44,7 +44,7 @@ test('a rolling reboot that takes longer than the delay reports nothing', () => 
   expect(replay(['a', 'b', 'c', 'a'].flatMap((node) => times(4, down(node))))).toEqual([]);
 });
 
-test('a reported problem that comes and goes is not reported again', () => {
+test('a flapping problem is reported only once', () => {
   expect(replay([...times(6, down('a')), none, down('a'), none, down('a')])).toEqual([fired]);
 });
 
@@ -64,12 +64,12 @@ test('a problem can shorten the delay', () => {
   expect(replay(times(10, findings))).toEqual(['1 firing prod/quorumLost', '5 firing prod/snapshotsOverdue']);
 });
 
-test('a lasting problem is repeated once a day', () => {
+test('a persistent problem is reported again once a day', () => {
   const day = reminderMs / minuteMs;
   expect(replay(times(day + 100, down('a')))).toEqual([fired, `${day + 5} firing prod/nodeUnreachable/a`]);
 });
 
-test('each repair is announced once, under a key of its own', () => {
+test('each repair is announced once, with a unique key', () => {
   const repair = { rule: 'rejoinDataGone', startedMs: 0, endedMs: 1, oldMemberId: '0' };
   const history = ['1', '2', '3'].map((newMemberId) => ({ ...repair, newMemberId }));
   expect(repairNotices(history, ['1'], { cluster: 'prod', node: 'a' }).map(({ key }) => key)).toEqual([

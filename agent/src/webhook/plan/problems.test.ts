@@ -56,13 +56,13 @@ test('a healthy cluster has no problem of any type', () => {
   expect(Object.values(findings(observed())).flat()).toEqual([]);
 });
 
-test('the peers of a dead host report it, also if only its agent is dead', () => {
+test('peers report a node as unreachable if its host or only its agent is down', () => {
   expect(present(hostDown)).toEqual(['nodeUnreachable etcd3']);
   expect(present(observed({ peers: [peer(1), silent(3)] }))).toEqual(['nodeUnreachable etcd3']);
   expect(present({ ...hostDown, me: me({ unwanted: ['etcd3'] }) })).toEqual([]);
 });
 
-test('an agent without a quorum reports that and does not blame its peers', () => {
+test('an agent without quorum reports quorum loss and does not report its peers as unreachable', () => {
   expect(present(isolated)).toEqual(['quorumLost']);
   expect(findings(isolated)).toMatchObject({ nodeUnreachable: 'unknown', alarmActive: 'unknown' });
 });
@@ -84,7 +84,7 @@ test("the quorum is not lost while another agent's member serves reads", () => {
   expect(present(observed({ ...stopped(), cluster: noQuorum }))).toEqual(['repairBlocked etcd2']);
 });
 
-test('a repair is a problem only if it needs a person or takes more than 30 minutes', () => {
+test('a repair is a problem only if it needs an operator or takes more than 30 minutes', () => {
   const repairing = wiped({ journal: journal() });
   expect(present(repairing, { waiting: [], repairMs: 20 * 60_000 })).toEqual([]);
   expect(present(repairing, { waiting: [], repairMs: hourMs })).toEqual(['repairBlocked etcd2']);
@@ -104,7 +104,7 @@ test('a pause or a command hides stopped hosts and members, but not a lost quoru
   expect(present({ ...isolated, pause }, { isChanging: true })).toEqual(['quorumLost']);
 });
 
-test('the outage of a restore is a problem only once its command is gone', () => {
+test('an outage during a restore is a problem only once the restore command is no longer running', () => {
   const restoring = { ...isolated, me: me({ underOperation: { operation: 'a', command: 'restore' } }) };
   expect(present(restoring, { isChanging: true })).toEqual([]);
   expect(present(restoring)).toEqual(['quorumLost', 'restoreUnfinished']);
@@ -117,13 +117,13 @@ test('an alarm is one problem, however many members raised it', () => {
   ]);
 });
 
-test('a full quota is a problem of the cluster, and its message names no key prefix', () => {
+test('a full quota is a cluster-wide problem whose message names no key prefix', () => {
   const waiting = [{ rule: 'quotaFull', reason: 'the largest prefix is /customers/' }];
   expect(present(observed(), { waiting })).toEqual(['quotaFull']);
   expect(JSON.stringify(findings(observed(), { waiting }))).not.toContain('customers');
 });
 
-test('a rollback and an expiring certificate are problems of the node', () => {
+test('a rollback and an expiring certificate are per-node problems', () => {
   const waiting = [{ rule: 'rolledBack', reason: 'etcd exited' }];
   const expiring = [{ name: 'peer', notAfter: later }];
   expect(present(observed(), { waiting, expiring })).toEqual([
@@ -158,6 +158,6 @@ test('uploads are a problem after failing for two intervals', () => {
   expect(present(observed(), backups({ uploads }))).toEqual(['uploadsFailing etcd2']);
 });
 
-test('a removed node resolves everything', () => {
+test('a removed node reports no problems', () => {
   expect(Object.values(findings({ ...isolated, me: me({ unwantedBy: 'its spec' }) })).flat()).toEqual([]);
 });
