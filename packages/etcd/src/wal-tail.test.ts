@@ -101,7 +101,7 @@ function varint(value: number): Buffer {
   }
 }
 
-/** Feeds the segments to a reader in chunks of `portionBytes`. */
+/** Feeds the segments to a reader in chunks of `chunkBytes`. */
 function read(segments: readonly Uint8Array[], portionBytes = 1 << 20): WalTail {
   const reader = new WalTailReader();
   segments.forEach((segment, index) => {

@@ -10,8 +10,8 @@ const rolesOf = (table: MethodTable) =>
     Object.entries(table).map(([method, { roles }]) => [method, [...roles].sort().join(' ')]),
   );
 
-describe('the methods of an agent', () => {
-  it('are these, each for these roles', () => {
+describe("the agent's RPC methods", () => {
+  it('are each allowed for exactly the expected roles', () => {
     expect(rolesOf(agentMethods)).toEqual({
       'agent.hello': 'coordinator',
       'agent.level': 'coordinator',
@@ -106,14 +106,14 @@ describe('the methods of an agent', () => {
     });
   });
 
-  it('without an identity are these two', () => {
+  it('are limited to two before enrolment', () => {
     expect(rolesOf(enrolmentMethods)).toEqual({
       'enrolment.prove': 'coordinator',
       'enrolment.install': 'coordinator',
     });
   });
 
-  it('take an object and no key that they do not know', () => {
+  it('reject unknown parameters', () => {
     for (const table of [agentMethods, enrolmentMethods] satisfies MethodTable[]) {
       for (const [name, { params }] of Object.entries(defineMethods<MethodTable>(table))) {
         const issues = params.safeParse({ surprise: 1 }).error?.issues ?? [];
@@ -127,7 +127,7 @@ describe('the methods of an agent', () => {
 });
 
 describe('PEM on the wire', () => {
-  it('is bounded before anybody parses it', () => {
+  it('is checked for size and header before it is parsed', () => {
     const head = '-----BEGIN CERTIFICATE-----\n';
     expect(pemSchema.safeParse(head).success).toBe(true);
     expect(pemSchema.safeParse(head + 'A'.repeat(limits.requestPemBytesMax)).success).toBe(false);
@@ -135,8 +135,8 @@ describe('PEM on the wire', () => {
   });
 });
 
-describe('a piece of a file', () => {
-  it('fits into one frame, whatever is around it', () => {
+describe('a file chunk', () => {
+  it('is limited to valid base64 that fits into half a frame', () => {
     expect((pieceBytesMax / 3) * 4).toBeLessThan(limits.frameBytesMax / 2);
     expect(pieceSchema.shape.data.safeParse(Buffer.alloc(pieceBytesMax).toString('base64')).success).toBe(
       true,
@@ -149,11 +149,11 @@ describe('a piece of a file', () => {
 });
 
 describe('limits', () => {
-  it('let the largest frame be sent without ending the link', () => {
+  it('allow the largest frame to be buffered without closing the link', () => {
     expect(limits.bufferedBytesMax).toBeGreaterThan(limits.frameBytesMax);
   });
 
-  it('end an enrolment later than they answer a refused one', () => {
+  it('make the enrolment timeout longer than the refusal delay', () => {
     expect(limits.enrolmentMsMax).toBeGreaterThan(limits.enrolmentRefusalDelayMs);
   });
 });

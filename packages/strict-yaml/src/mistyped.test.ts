@@ -33,18 +33,18 @@ function told(text: string): unknown {
 }
 const withLine = (at: number, line: string) => told(lines.with(at - 1, line).join('\n'));
 
-describe('bytes', () => {
+describe('file decoding', () => {
   const utf16 = Buffer.from(`\ufeff${good}`, 'utf16le');
-  it('of UTF-8 and of UTF-16 with its mark are text', () => {
+  it('accepts UTF-8, and UTF-16 with a BOM', () => {
     for (const bytes of [Buffer.from(good), Buffer.from(`\ufeff${good}`), utf16, Buffer.from(utf16).swap16()])
       expect(decodeText(bytes)).toEqual({ kind: 'text', text: good });
   });
 
-  it('with the line ends of any system are read alike', () => {
+  it('accepts CRLF and CR line endings', () => {
     for (const end of ['\r\n', '\r']) expect(told(good.replaceAll('\n', end))).toEqual(told(good));
   });
 
-  it('of anything else are refused, with the line: what they mean would be a guess', () => {
+  it('rejects other encodings instead of guessing', () => {
     expect(decodeText(utf16.subarray(2))).toMatchObject({ message: 'is not UTF-8 text: save it as UTF-8' });
     expect(decodeText(Buffer.from('name: a\nO: Müller\n', 'latin1'))).toEqual({
       kind: 'problem',
@@ -54,7 +54,7 @@ describe('bytes', () => {
   });
 });
 
-describe('one slip has one message', () => {
+describe('a single typo produces a single message', () => {
   it.each([
     [1, 'name:\u00a0c1', 'c:1 has a no-break space (U+00A0): type a plain space instead'],
     [
@@ -85,19 +85,19 @@ describe('one slip has one message', () => {
     expect(withLine(at, line)).toEqual([message]);
   });
 
-  it('and a value shows what is in it and cannot be seen', () => {
+  it('that escapes invisible characters in the value', () => {
     expect(told(`${good}ratio: 1\u200b\n`)).toEqual(['c:7 ratio must be a number, not "1\\u200b"']);
   });
 });
 
-describe('what is in quotes', () => {
-  it('is the number or the truth that it says, where one is wanted', () => {
+describe('a quoted value', () => {
+  it('is converted if the schema expects a number or a boolean', () => {
     const quoted = 'ratio: "1.5"\non: "true"\nkey: { size: "256" }\n';
     expect(told(`${good}${quoted}`)).toMatchObject({ ratio: 1.5, on: true, key: { size: 256 } });
     expect(told(good.replace('c1', '"5"'))).toMatchObject({ name: '5' });
   });
 
-  it('is held to the same limits, and to nothing else where it is no number', () => {
+  it('has the same limits as an unquoted one, and gives one error if it cannot be converted', () => {
     expect(withLine(6, '    address: x\n    port: "70000"')).toEqual([
       'c:7 nodes[1].port must be at most 65535, not 70000',
     ]);

@@ -21,25 +21,25 @@ it('reports every problem at once, each with its line', () => {
   ]);
 });
 
-it('says that a missing key is required, at its parent', () => {
+it('reports a missing required key at the line of its parent', () => {
   const reading = readStrictYaml('name: x\nnodes:\n  - port: 1\n', schema, 'c.yaml');
   expect(reading).toMatchObject({
     problems: [{ where: 'c.yaml:3', path: 'nodes[0].name', message: 'is required' }],
   });
 });
 
-it('names the line of a syntax error and of a key given twice', () => {
+it('reports a syntax error, and a duplicate key with its line', () => {
   expect(readStrictYaml('name: [\n', schema, 'c.yaml')).toMatchObject({ kind: 'problems' });
   const twice = readStrictYaml('name: a\nname: b\n', schema, 'c.yaml');
   expect(twice).toMatchObject({ problems: [{ where: 'c.yaml:2', message: 'duplicate key name' }] });
 });
 
-it('locates a good value for later checks', () => {
+it('locates the line of a valid value for later checks', () => {
   const reading = readStrictYaml('name: x\nnodes:\n  - name: a\n  - name: a\n', schema, 'c.yaml');
   expect(reading.kind === 'ok' && reading.locate(['nodes', 1, 'name'])).toBe('c.yaml:4');
 });
 
-it('refuses aliases and a file that is too large', () => {
+it('rejects aliases and oversized files', () => {
   expect(readStrictYaml('name: &a x\nnodes: [{name: *a}]\n', schema, 'c.yaml')).toEqual({
     kind: 'problems',
     problems: [

@@ -24,7 +24,7 @@ const pem = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey.expor
 }) as string;
 const pemBody = pem.split('\n').slice(1, -2);
 
-test('planted secrets reach the log on no path: fields, nested, bindings, errors, messages, bytes', async () => {
+test('secrets are redacted from fields, nested objects, bindings, errors, messages and buffers', async () => {
   const secret = 'PLANTED-7f3a';
   const { stream, text } = collected();
   const log = await createLogger({ name: 'etcd-agent', destination: stream, level: 'trace' });
@@ -59,7 +59,7 @@ test('planted secrets reach the log on no path: fields, nested, bindings, errors
   }
 });
 
-test('what is no secret stays readable: public certificates, paths of keys, counts', async () => {
+test('non-secret values such as certificates, key paths and IDs are not redacted', async () => {
   const { stream, lines } = collected();
   const log = await createLogger({ name: 'etcd-agent', node: 'etcd0', destination: stream });
   const certificate = '-----BEGIN CERTIFICATE-----\nMIIB\n-----END CERTIFICATE-----\n';
@@ -98,7 +98,7 @@ test('an error is logged with its type, message and stack', async () => {
   });
 });
 
-test('a circular object is cut, not a reason to crash', async () => {
+test('logging a circular object does not throw', async () => {
   const { stream, lines } = collected();
   const log = await createLogger({ name: 'etcd-agent', destination: stream });
   const circle: Record<string, unknown> = {};
@@ -107,14 +107,14 @@ test('a circular object is cut, not a reason to crash', async () => {
   expect(lines()[0]).toMatchObject({ msg: 'round' });
 });
 
-test('the last line before a sudden end is in the file', async () => {
+test('a line is written to the log file synchronously, so it survives a crash', async () => {
   const path = join(temporaryDirectory(), 'log', 'agent.log');
   const log = await createLogger({ name: 'etcd-agent', destination: path });
   log.info('last words');
   expect(readFileSync(path, 'utf8')).toContain('last words');
 });
 
-test('a log that cannot be written ends nothing; once it can, it says how much is missing', async () => {
+test('a failed log write does not throw, and the number of lost lines is logged later', async () => {
   const full = await createLogger({ name: 'etcd-agent', destination: '/dev/full' });
   expect(() => full.error(new Error('lost'))).not.toThrow();
   const directory = temporaryDirectory();
@@ -131,7 +131,7 @@ test('a log that cannot be written ends nothing; once it can, it says how much i
   ]);
 });
 
-test('a text around a private key survives without it', () => {
+test('redaction removes a private key and keeps the surrounding text', () => {
   expect(redactText(`before ${pem} after`)).toBe('before [redacted]\n after');
   expect(redactText('no key here')).toBe('no key here');
 });

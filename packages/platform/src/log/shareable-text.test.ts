@@ -18,12 +18,12 @@ it.each([
     `"request":"header:<ID:1 > put:<[request removed]`,
   ],
   [
-    'a slow change of a user',
+    'a slow user add',
     'request "auth_user_add:<name:"alice" password:"secret" >" took too long',
     'request "auth_user_add:<name:"alice" [request removed]',
   ],
   ['a line without a request', 'ready to serve client requests', 'ready to serve client requests'],
-])('%s', (_what, line, shared) => {
+])('removes only request contents from a log line: %s', (_what, line, shared) => {
   expect(shareableText(`${line}\nnext`)).toBe(`${shared}\nnext`);
 });
 

@@ -25,7 +25,7 @@ import { contradictsStopMark, stopFiles } from './stop-mark.js';
 import { readWalMark } from './wal-mark.js';
 
 const bootId = '6c1c7a0e-0000-4000-8000-000000000000';
-/** Beyond one page of what is read at a time. */
+/** Larger than one read chunk. */
 const preallocated = 300_000;
 const segments = [0, 1, 2].map((number) => `${String(number).padStart(16, '0')}-00000000000000ff.wal`);
 
@@ -87,18 +87,18 @@ type World = ReturnType<typeof world>;
 
 test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
   ['nothing has changed', 'met', () => {}],
-  ['etcd has written on', 'met', ({ write }) => write(segments[1]!, 'more'.repeat(50_000))],
+  ['etcd has appended to the WAL', 'met', ({ write }) => write(segments[1]!, 'more'.repeat(50_000))],
   [
-    'etcd has cut its log and removed what is old',
+    'etcd has started a new segment and purged the old ones',
     'met',
     ({ wal }) => {
       writeFileSync(wal(segments[2]!), 'new');
       for (const segment of segments.slice(0, 2)) rmSync(wal(segment));
     },
   ],
-  ['the newest segment is gone', 'unmet', ({ wal }) => rmSync(wal(segments[1]!))],
+  ['the newest segment is missing', 'unmet', ({ wal }) => rmSync(wal(segments[1]!))],
   [
-    'an older copy is in the place of the data',
+    'an older copy has replaced the data directory',
     'unmet',
     async ({ at, unit, write, clear }) => {
       cpSync(unit.dataDir, at('copy'), { recursive: true });
@@ -109,7 +109,7 @@ test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
     },
   ],
   [
-    'the directory is the same, and its log an older one',
+    'an older WAL was copied into the same directory',
     'unmet',
     async ({ at, wal, write, clear }) => {
       cpSync(wal(), at('copy'), { recursive: true });
@@ -119,7 +119,7 @@ test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
     },
   ],
   [
-    'the data was moved to another directory',
+    'an identical copy has replaced the data directory',
     'unmet',
     ({ at, unit }) => {
       cpSync(unit.dataDir, at('copy'), { recursive: true });
@@ -128,7 +128,7 @@ test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
     },
   ],
   [
-    'one bit of the log is another, long before its end',
+    'a bit is flipped in the middle of the WAL',
     'unmet',
     async ({ wal, write, clear }) => {
       write(segments[1]!, 'acknowledged'.repeat(1_000));
@@ -139,7 +139,7 @@ test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
     },
   ],
   [
-    'an agent that did not know of checksums has marked the log',
+    'an older agent wrote the WAL mark without a checksum',
     'met',
     ({ unit }) =>
       writeFileSync(
@@ -147,15 +147,15 @@ test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
         readFileSync(unit.diskVerifiedFile, 'utf8').split('\n').slice(0, 2).join('\n'),
       ),
   ],
-  ['the data is gone', 'unmet', ({ unit }) => rmSync(unit.dataDir, { recursive: true })],
-  ['there is no clearance', 'unmet', ({ unit }) => rmSync(unit.diskVerifiedFile)],
+  ['the data directory is missing', 'unmet', ({ unit }) => rmSync(unit.dataDir, { recursive: true })],
+  ['the disk-verified file is missing', 'unmet', ({ unit }) => rmSync(unit.diskVerifiedFile)],
   [
-    'an agent of an earlier version has written the clearance',
+    'an older agent wrote the disk-verified file without a WAL mark',
     'met',
     ({ unit }) => writeFileSync(unit.diskVerifiedFile, `${bootId}\n`),
   ],
   [
-    'etcd is to start on nothing, and has the permit',
+    'the WAL is empty and there is a first-start permit',
     'met',
     async ({ unit, clear }) => {
       rmSync(join(unit.dataDir, 'member'), { recursive: true });
@@ -164,7 +164,7 @@ test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
       writeFileSync(unit.firstStartPermitFile, '');
     },
   ],
-])('%s: %s', async (_what, expected, change) => {
+])('if %s, the start condition is %s', async (_what, expected, change) => {
   const made = world();
   await made.clear();
   await change(made);
@@ -172,7 +172,7 @@ test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
   expect(bySystemd(made.unit)).toBe(expected);
 });
 
-test('a person who makes the clearance by hand starts etcd on the log that there is, by systemd', async () => {
+test('a manually created disk-verified file lets systemd start etcd on the existing WAL', async () => {
   const { unit, wal, clear } = world();
   await clear();
   rmSync(wal(segments[1]!));
@@ -207,7 +207,7 @@ describe.runIf(process.platform === 'linux')('after a stop, without the agent', 
     contradictsStopMark(linuxFiles, { ...unit, walDir: wal() }, await currentBootId());
 
   test.each([{}, { JOB: 'restart' }, { SERVICE_RESULT: 'signal' }])(
-    'unchanged data starts once: %j',
+    'etcd can start once on unchanged data: %j',
     async (variables) => {
       const made = await stopped(undefined, variables);
       expect(await contradicts(made)).toBe(false);
@@ -217,7 +217,7 @@ describe.runIf(process.platform === 'linux')('after a stop, without the agent', 
     },
   );
 
-  test('a copy that lacks only the last write is refused, until the right data is back', async () => {
+  test('a start on a copy that lacks the last write is refused until the current data is restored', async () => {
     const made = await stopped();
     const { unit, at, wal } = made;
     cpSync(wal(), at('newest'), { recursive: true });
@@ -239,7 +239,7 @@ describe.runIf(process.platform === 'linux')('after a stop, without the agent', 
     expect(bySystemd(unit)).toBe('met');
   });
 
-  test('a configuration that names another data directory is refused', async () => {
+  test('a start is refused if the configuration names another data or WAL directory', async () => {
     const { unit, at } = await stopped();
     expect(bySystemd(unit, { ETCD_DATA_DIR: at('other') })).toBe('unmet');
     expect(bySystemd(unit, { ETCD_WAL_DIR: at('older') })).toBe('unmet');

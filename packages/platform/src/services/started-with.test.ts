@@ -31,7 +31,7 @@ function startBySystemd(unit: ReturnType<typeof world>): void {
   execFileSync('/bin/sh', ['-c', line.replaceAll('$$', '$').replaceAll('%%', '%')], { stdio: 'ignore' });
 }
 
-test('systemd and the supervisor record a start alike, and it is what the next start would take', async () => {
+test('systemd and the supervisor write the same start record, which matches the current files', async () => {
   const unit = world();
   startBySystemd(unit);
   const bySystemd = readFileSync(unit.startedWithFile, 'utf8');
@@ -43,7 +43,7 @@ test('systemd and the supervisor record a start alike, and it is what the next s
   expect(recorded!.settings).toBe(readFileSync(unit.environmentFile, 'utf8'));
 });
 
-test('another program, another CA and another setting are each seen', async () => {
+test('a changed binary, CA file and setting are each detected', async () => {
   const unit = world();
   startBySystemd(unit);
   const recorded = (await readStartedWith(linuxFiles, unit.startedWithFile))!;
@@ -61,7 +61,7 @@ test('another program, another CA and another setting are each seen', async () =
   expect(now.settings).not.toBe(recorded.settings);
 });
 
-test('a start that cannot be recorded leaves no older record', async () => {
+test('a start that cannot be recorded removes the previous record', async () => {
   const unit = world();
   startBySystemd(unit);
   rmSync(unit.trustFiles[0]!);
@@ -72,7 +72,7 @@ test('a start that cannot be recorded leaves no older record', async () => {
   expect(await readStartedWith(linuxFiles, unit.startedWithFile)).toBeUndefined();
 });
 
-test('of an etcd that runs already, a program that is newer than its start is another one', async () => {
+test('for an etcd that is already running, a binary newer than its start counts as changed', async () => {
   const unit = world();
   await recordStart(linuxFiles, unit, new Date(Date.now() + 60_000));
   expect(await readStartedWith(linuxFiles, unit.startedWithFile)).toEqual(

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readEnvironment } from './environment-file.js';
 
-test('quoted, bare and commented lines are read as systemd reads them; the last assignment wins', () => {
+test('quoted, bare and commented lines are parsed as in systemd, and the last assignment wins', () => {
   const text = [
     '#[Member]',
     '; also a comment',
@@ -32,11 +32,11 @@ test.each([
   ["ETCD_A='", 1],
   ['ETCD_A=one \\\ntwo', 1],
   ['ETCD_A="ends escaped\\"', 1],
-])('a value that would swallow the next line is reported with its line: %j', (text, line) => {
+])('an unterminated value is reported with its line number: %j', (text, line) => {
   expect(readEnvironment(text)).toEqual({ kind: 'unterminated', line });
 });
 
-test('any value without control characters survives being written in double quotes', () => {
+test('any value without control characters round-trips in double quotes', () => {
   const value = fc.string({
     unit: fc.constantFrom('a', '"', '\\', '$', '`', ' ', "'", '#', '=', 'é'),
     maxLength: 20,

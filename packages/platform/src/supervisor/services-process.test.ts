@@ -102,7 +102,7 @@ function until<K extends ServiceState['kind']>(manager: ServiceManager, kind: K)
   });
 }
 
-test('without a unit nothing can be started; an unchanged unit is no change', async () => {
+test('start fails without an installed unit, and reinstalling the same unit changes nothing', async () => {
   const { unit, open } = world();
   const manager = await open();
   expect(await manager.observe()).toEqual({ kind: 'missing' });
@@ -117,7 +117,7 @@ test('without a unit nothing can be started; an unchanged unit is no change', as
   });
 });
 
-test('rule one: on an empty data directory etcd is started only with a permit', async () => {
+test('etcd starts on an empty data directory only with a first-start permit', async () => {
   const { unit, open, starts } = world('run', 'nothing');
   const manager = await open();
   await manager.install(unit);
@@ -134,7 +134,7 @@ test('rule one: on an empty data directory etcd is started only with a permit', 
   await eventually(async () => starts()[0] === active.pid);
 });
 
-test('rule one holds for restarts too: an etcd that lost its data is not started again', async () => {
+test('etcd is not restarted after it has lost its data directory', async () => {
   const { unit, at, open, starts } = world('run', 'wal');
   const manager = await open();
   await manager.install(unit);
@@ -148,7 +148,7 @@ test('rule one holds for restarts too: an etcd that lost its data is not started
   expect(starts()).toEqual([pid]);
 });
 
-test('an etcd that dies is started again', async () => {
+test('a killed etcd is restarted', async () => {
   const { unit, open, starts } = world();
   const manager = await open();
   await manager.install(unit);
@@ -167,7 +167,7 @@ test('an etcd that dies is started again', async () => {
   expect(again.pid).not.toBe(pid);
 });
 
-test('an etcd that ends at once is retried ever more slowly, and says how it ended', async () => {
+test('a crash-looping etcd is restarted with backoff, and its exit code is reported', async () => {
   const { unit, open, starts } = world('exit');
   const manager = await open();
   await manager.install(unit);
@@ -190,7 +190,7 @@ test('an etcd that ends at once is retried ever more slowly, and says how it end
   });
 });
 
-test('delays between restarts are 0.1, 1, 2, 4 … and never more than 60 seconds', () => {
+test('restart delays are 0.1, 1, 2, 4 … seconds, capped at 60 seconds plus jitter', () => {
   const delays = [1, 2, 3, 4, 5, 6, 7, 8, 9, 2000].map((failures) => restartDelayMs(failures, 0));
   expect(delays).toEqual([100, 1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 60_000, 60_000, 60_000]);
   // From the second restart on, up to 20% jitter keeps hosts from restarting in lockstep.
@@ -199,7 +199,7 @@ test('delays between restarts are 0.1, 1, 2, 4 … and never more than 60 second
   ]);
 });
 
-test('a stopped etcd stays stopped, also for the next agent', async () => {
+test('a stopped etcd stays stopped after an agent restart', async () => {
   const { unit, open, running, starts } = world();
   const manager = await open();
   await manager.install(unit);
@@ -219,7 +219,7 @@ test('a stopped etcd stays stopped, also for the next agent', async () => {
   expect(starts()).toHaveLength(1);
 });
 
-test('an etcd that does not listen to SIGTERM is killed at the deadline', async () => {
+test('an etcd that ignores SIGTERM is killed after the grace period', async () => {
   const { unit, at, open, running, starts } = world('stubborn');
   const manager = await open();
   await manager.install(unit);
@@ -237,7 +237,7 @@ test('an etcd that does not listen to SIGTERM is killed at the deadline', async 
   expect(await running()).toEqual([]);
 });
 
-test('a stop without patience kills at once, and etcd stays stopped', async () => {
+test('a stop with no grace period kills etcd immediately, and it stays stopped', async () => {
   const { unit, at, open, running, starts } = world('polite');
   const manager = await open();
   await manager.install(unit);
@@ -247,10 +247,10 @@ test('a stop without patience kills at once, and etcd stays stopped', async () =
   expect(await running()).toEqual([]);
   await delay(300);
   expect(starts()).toHaveLength(1);
-  expect(existsSync(at('starts.ended')), 'it was asked politely first').toBe(false);
+  expect(existsSync(at('starts.ended')), 'etcd must not receive SIGTERM first').toBe(false);
 });
 
-test('one that is frozen cannot listen to SIGTERM, and is not waited for', async () => {
+test('a frozen etcd is killed without waiting for the grace period', async () => {
   const { unit, at, open, running, starts } = world('polite');
   const manager = await open();
   await manager.install(unit);
@@ -263,27 +263,27 @@ test('one that is frozen cannot listen to SIGTERM, and is not waited for', async
   expect(await running()).toEqual([]);
 });
 
-test('a restart kills at once, and etcd comes back as one that failed by itself', async () => {
+test('a restart kills a running etcd without SIGTERM and starts it again', async () => {
   const { unit, at, open, starts } = world('polite');
   const manager = await open();
   await manager.install(unit);
   await manager.restart();
-  expect(starts(), 'one that does not run is not started').toEqual([]);
+  expect(starts(), 'a restart must not start a stopped etcd').toEqual([]);
   await manager.start();
   await eventually(async () => existsSync(at('starts.ready')));
   process.kill(starts()[0]!, 'SIGSTOP');
   await manager.restart();
   await eventually(async () => starts().length === 2);
-  expect(existsSync(at('starts.ended')), 'it was asked politely first').toBe(false);
+  expect(existsSync(at('starts.ended')), 'etcd must not receive SIGTERM first').toBe(false);
   expect((await until(manager, 'active')).pid).toBe(starts()[1]);
 });
 
-test('a listener hears of every change: started, ended, started again, stopping, stopped, refused', async () => {
+test('a listener is notified of every state change until it unsubscribes', async () => {
   const { unit, open } = world();
   const manager = await open();
   const heard: ServiceState['kind'][] = [];
   const deaf = manager.onChange(() => {
-    throw new Error('a listener that fails is not etcd’s business');
+    throw new Error('a failing listener must not affect etcd');
   });
   // Listeners run after the state has changed, so observe returns the new state.
   const unsubscribe = manager.onChange(() => {
@@ -315,7 +315,7 @@ test('a listener hears of every change: started, ended, started again, stopping,
 
 const withoutRepeats = <T>(list: readonly T[]) => list.filter((each, index) => each !== list[index - 1]);
 
-test('the last words of etcd are the end of its log, never longer than asked for', async () => {
+test('logTail returns the end of the etcd log within the size limit, without stack traces', async () => {
   const { unit, at, open } = world();
   const manager = await open();
   await manager.install(unit);
@@ -350,7 +350,7 @@ const agent = `
   setInterval(() => undefined, 1000);
 `;
 
-test('etcd outlives a killed agent; the next one adopts it, and starts it again when it dies', async () => {
+test('etcd survives a killed agent, and the next agent adopts and supervises it', async () => {
   const { unit, stateFile, open, starts, running } = world();
   const first = runChildProgram(agent, [stateFile, JSON.stringify(unit)]);
   await first.line();
@@ -369,7 +369,7 @@ test('etcd outlives a killed agent; the next one adopts it, and starts it again 
   expect((await until(manager, 'active')).pid).toBe(starts()[1]);
 });
 
-test('an agent killed after it spawned etcd and before it noted its pid: the next one finds that etcd and starts no second', async () => {
+test('if the agent is killed before recording the PID, the next one adopts etcd and starts no second', async () => {
   for (const behaviour of ['run', 'stubborn']) {
     const { unit, stateFile, open, starts, running } = world(behaviour);
     const first = runChildProgram(agent, [stateFile, JSON.stringify(unit), 'running', 'before']);
@@ -386,7 +386,7 @@ test('an agent killed after it spawned etcd and before it noted its pid: the nex
   }
 });
 
-test('an agent killed before it spawned etcd: the next one starts nothing by itself, and one when it is told to', async () => {
+test('if the agent is killed before spawning etcd, the next one starts it only on request', async () => {
   const { unit, stateFile, open, starts } = world();
   const first = runChildProgram(agent, [stateFile, JSON.stringify(unit), 'starting', 'after']);
   await first.line();
@@ -410,7 +410,7 @@ const unwatchedEnd = {
   enabled: 'yes',
 };
 
-test('an etcd that ended while no agent watched is not started by the next one, nor by the one after; it stays wanted', async () => {
+test('an etcd that exited while no agent was running stays enabled but is not restarted', async () => {
   const { unit, open, running, starts } = world();
   const first = await open();
   await first.install(unit);
@@ -435,7 +435,7 @@ test('an etcd that ended while no agent watched is not started by the next one, 
   });
 });
 
-test('an etcd that ends while it is watched, by an agent that adopted it, is started again', async () => {
+test('an adopted etcd is restarted when it exits', async () => {
   const { unit, open, running, starts } = world();
   const first = await open();
   await first.install(unit);
@@ -448,7 +448,7 @@ test('an etcd that ends while it is watched, by an agent that adopted it, is sta
   await until(second, 'active');
 });
 
-test('without the clearance of this very boot nothing is started, restarts included', async () => {
+test('etcd is neither started nor restarted unless the disk was verified during this boot', async () => {
   const { unit, at, open, starts } = world();
   const diskVerifiedFile = at('cleared');
   const manager = await open();
@@ -470,7 +470,7 @@ test('without the clearance of this very boot nothing is started, restarts inclu
   expect(starts()).toEqual([pid]);
 });
 
-test('a clearance alone is no permit: rule one holds beside it', async () => {
+test('a verified disk does not replace the first-start permit on an empty data directory', async () => {
   const { unit, at, open, starts } = world('run', 'nothing');
   writeFileSync(at('cleared'), `${await currentBootId()}\n`);
   const manager = await open();
@@ -483,7 +483,7 @@ test('a clearance alone is no permit: rule one holds beside it', async () => {
   expect(starts()).toEqual([]);
 });
 
-test('agents killed at any moment, one after the other, never leave two etcd running', async () => {
+test('repeatedly killing the agent at random moments never leaves two etcd processes', async () => {
   const { unit, stateFile, open, running, starts } = world();
   for (let round = 0; round < 12; round += 1) {
     const child = runChildProgram(agent, [stateFile, JSON.stringify(unit)]);
@@ -505,7 +505,7 @@ test('agents killed at any moment, one after the other, never leave two etcd run
   expect(await running()).toEqual([pid]);
 });
 
-test('a stranger who got the pid of our etcd is neither adopted nor ended', async () => {
+test("an unrelated process that reuses etcd's PID is neither adopted nor killed", async () => {
   const { unit, stateFile, open, starts } = world();
   const stranger = spawn('/bin/sleep', ['600']);
   onTestFinished(() => {
@@ -513,7 +513,7 @@ test('a stranger who got the pid of our etcd is neither adopted nor ended', asyn
   });
   const found = await processIdentity(stranger.pid ?? 0);
   if (found.kind === 'gone') {
-    throw new Error('it should run');
+    throw new Error('expected the process to be running');
   }
   const identity = { ...found.identity, startTicks: found.identity.startTicks - 1 };
   mkdirSync(join(stateFile, '..'));
@@ -529,7 +529,7 @@ test('a stranger who got the pid of our etcd is neither adopted nor ended', asyn
   expect(stranger.exitCode ?? stranger.signalCode).toBeNull();
 });
 
-test('closing the manager leaves etcd alone, and nobody restarts it from then on', async () => {
+test('closing the manager leaves etcd running and stops supervising it', async () => {
   const { unit, open, running, starts } = world();
   const manager = await open();
   await manager.install(unit);
@@ -543,7 +543,7 @@ test('closing the manager leaves etcd alone, and nobody restarts it from then on
   expect(starts()).toHaveLength(1);
 });
 
-test('etcd gets the environment file and nothing of the agent; its output goes to a log of bounded size', async () => {
+test("etcd gets its environment file but not the agent's variables, and its log is rotated", async () => {
   const { unit, at, open, starts } = world();
   process.env.AGENT_SECRET = 'hunter2';
   onTestFinished(() => {
@@ -562,7 +562,7 @@ test('etcd gets the environment file and nothing of the agent; its output goes t
   expect(statSync(at('etcd.log.1')).size).toBe(17 * 1024 * 1024);
 });
 
-test.runIf(isRoot)('root runs etcd as the user of the unit, and says so when there is none', async () => {
+test.runIf(isRoot)("as root, etcd runs as the unit's user, and a missing user is reported", async () => {
   const { unit, at, open, starts } = world();
   const manager = await open();
   await manager.install({ ...unit, user: 'nobody' });
@@ -579,7 +579,7 @@ test.runIf(isRoot)('root runs etcd as the user of the unit, and says so when the
   });
 });
 
-test('what keeps etcd from being started at all is told: no binary, an unreadable configuration', async () => {
+test('a missing binary and an invalid environment file are reported as start failures', async () => {
   const { unit, at, open } = world();
   const manager = await open();
   await manager.install({ ...unit, binary: at('absent') });
@@ -594,7 +594,7 @@ test('what keeps etcd from being started at all is told: no binary, an unreadabl
   expect(badQuote.lastExit).toMatchObject({ kind: 'notStarted', message: expect.stringContaining('line 1') });
 });
 
-test('a state file that is not ours is refused, because an etcd might run that we do not know of', async () => {
+test('an invalid state file is rejected, because an untracked etcd might be running', async () => {
   const { stateFile, open } = world();
   mkdirSync(join(stateFile, '..'));
   writeFileSync(stateFile, '{"schema":1}');

@@ -20,7 +20,7 @@ const etcd = (run: string, by: 'journal' | 'stdout', message: unknown) => ({
 });
 const journal = (...entries: object[]) => entries.map((entry) => `${JSON.stringify(entry)}\n`).join('');
 
-test('the lines of a run stand together, its last words before its end, however they arrived', () => {
+test("lines are grouped by run with etcd's output before its exit, regardless of arrival order", () => {
   const text = journal(
     systemd('a', 'Starting etcd.service'),
     etcd('a', 'journal', 'variable A'),
@@ -49,17 +49,17 @@ test('the lines of a run stand together, its last words before its end, however 
   ]);
 });
 
-test('of a run that lost its beginning, what systemd says of it is its end', () => {
+test("if a run's start is missing, systemd's message is placed at its end", () => {
   const text = journal(etcd('a', 'stdout', 'last words'), systemd('a', 'Main process exited'));
   expect(linesByRun(text)).toBe('last words\nMain process exited\n');
 });
 
-test('where systemd does not tell runs apart, the order is that of arrival', () => {
+test('lines stay in arrival order if systemd provides no invocation ID', () => {
   const { INVOCATION_ID: _, ...exited } = systemd('', 'Main process exited');
   expect(linesByRun(journal(exited, etcd('a', 'stdout', 'late')))).toBe('Main process exited\nlate\n');
 });
 
-test('bytes that are no UTF-8 are read; what is no entry is an empty line', () => {
+test('invalid UTF-8 is replaced, and an invalid entry becomes an empty line', () => {
   expect(linesByRun(`${journal({ MESSAGE: [0x61, 0xff, 0x62] }, { MESSAGE: null })}{\n`)).toBe(
     'a\ufffdb\n\n\n',
   );

@@ -5,7 +5,7 @@ import { notifyArguments, notifySettings, systemdNotify } from './service-notify
 const socket = '/run/systemd/notify';
 const done: ProgramResult = { kind: 'exited', code: 0, stdout: '', stderr: '' };
 
-test('an agent of a checkout or a container has nobody to tell', () => {
+test('notification is disabled without a valid NOTIFY_SOCKET', () => {
   expect(notifySettings({}, 7)).toBeUndefined();
   expect(notifySettings({ NOTIFY_SOCKET: '' }, 7)).toBeUndefined();
   expect(notifySettings({ NOTIFY_SOCKET: 'relative', WATCHDOG_USEC: '1' }, 7)).toBeUndefined();
@@ -35,11 +35,11 @@ test.each([
     { NOTIFY_SOCKET: socket, WATCHDOG_USEC: 'soon' },
     { socket, watchdogMs: undefined },
   ],
-])('what systemd asks for is read from the environment: %j', (environment, settings) => {
+])('the socket and watchdog timeout are read from the environment: %j', (environment, settings) => {
   expect(notifySettings(environment, 7)).toEqual(settings);
 });
 
-test('a value stays one assignment, and short', () => {
+test('a value cannot inject another assignment, and a long value is truncated', () => {
   expect(notifyArguments({ READY: '1', STATUS: 'all\nMAINPID=1\r\0is well' })).toEqual([
     'READY=1',
     'STATUS=all MAINPID=1 is well',
@@ -49,7 +49,7 @@ test('a value stays one assignment, and short', () => {
   expect(long).toMatch(/😀…$/u);
 });
 
-test('systemd-notify is told where to send by its environment, which holds nothing else of ours', async () => {
+test('systemd-notify runs with NOTIFY_SOCKET and an otherwise minimal environment', async () => {
   const calls: unknown[] = [];
   await systemdNotify({ socket, watchdogMs: undefined }, async (args, env) => {
     calls.push(args, env);
@@ -58,7 +58,7 @@ test('systemd-notify is told where to send by its environment, which holds nothi
   expect(calls).toEqual([['WATCHDOG=1'], { NOTIFY_SOCKET: socket, PATH: expect.any(String), LC_ALL: 'C' }]);
 });
 
-test('a systemd that was not told is an error with the reason', async () => {
+test('a failed notification throws an error with the reason', async () => {
   const notify = systemdNotify({ socket, watchdogMs: undefined }, async () => ({
     ...done,
     code: 1,

@@ -121,11 +121,11 @@ test.each([
     'LoadState=bad-setting\nLoadError=org.x "Unit has a bad setting"\n',
     { kind: 'unknown', why: expect.any(String) },
   ],
-])('what systemctl shows is read as a state: %j', (text, state) => {
+])('systemctl show output is mapped to a service state: %j', (text, state) => {
   expect(stateOf(text)).toEqual(state);
 });
 
-test('a systemd that does not answer makes the state unknown, not inactive', async () => {
+test('the state is unknown, not inactive, if systemd is unavailable', async () => {
   const services = systemdServices({
     systemctl: async () => exited('', 1, 'System has not been booted with systemd as init system (PID 1).'),
   });
@@ -137,7 +137,7 @@ test('a systemd that does not answer makes the state unknown, not inactive', asy
   await expect(services.start()).rejects.toMatchObject({ name: 'ServiceError', operation: 'start' });
 });
 
-test('a glance asks systemd again when etcd has ended, after its time, and once something was done', async () => {
+test('the cached state is refreshed when it expires, after a start, and when etcd exits', async () => {
   const etcd = spawn('sleep', ['60']);
   onTestFinished(() => void etcd.kill('SIGKILL'));
   const clock = skippingClock();
@@ -201,7 +201,7 @@ test('the cached state is discarded when the unit is masked, and when a full obs
   expect(await cachedKind()).toBe('masked');
 });
 
-test('installing over a distribution unit writes the drop-ins alone and reloads; a second time nothing happens', async () => {
+test('installing over a distribution unit writes only drop-ins, reloads systemd and is idempotent', async () => {
   const { services, calls, at } = scripted(() => `${loaded}ActiveState=inactive\nNeedDaemonReload=no\n`);
   expect(await services.install(unit)).toEqual({ changed: true });
   expect(readFileSync(at('etcd.service.d/zz-etcd-agent.conf'), 'utf8')).toBe(renderDropIn(unit));
@@ -213,7 +213,7 @@ test('installing over a distribution unit writes the drop-ins alone and reloads;
   expect(await services.install({ ...unit, user: 'etcd' })).toEqual({ changed: true });
 });
 
-test('where there is no etcd.service a whole unit is written, and kept up to date as ours', async () => {
+test('a full unit is written and kept up to date if there is no etcd.service', async () => {
   let shown = 'LoadState=not-found\n';
   const { services, at } = scripted(() => shown);
   await services.install(unit);
@@ -229,7 +229,7 @@ test("an administrator's own etcd.service is not replaced", async () => {
   expect(readFileSync(at('etcd.service'), 'utf8')).toContain('--name x');
 });
 
-test('a reload that was forgotten is made up for even when no file changes', async () => {
+test('a pending daemon-reload is run even if no file changes', async () => {
   let reload = 'no';
   const { services, calls } = scripted(() => `${loaded}NeedDaemonReload=${reload}\n`);
   await services.install(unit);
@@ -238,13 +238,13 @@ test('a reload that was forgotten is made up for even when no file changes', asy
   expect(calls).toHaveLength(2);
 });
 
-test('a masked unit is refused with the command that allows it, and no file is written', async () => {
+test('installing over a masked unit fails with the unmask command and writes no file', async () => {
   const { services, at } = scripted(() => 'LoadState=masked\n');
   await expect(services.install(unit)).rejects.toThrow('systemctl unmask etcd.service');
   expect(existsSync(at('etcd.service.d'))).toBe(false);
 });
 
-test('a refused path leaves neither a unit nor a drop-in', async () => {
+test('an invalid path fails the installation before the unit is written', async () => {
   const { services, at } = scripted(() => 'LoadState=not-found\n');
   await expect(services.install({ ...unit, firstStartPermitFile: 'relative' })).rejects.toMatchObject({
     name: 'ServiceError',
@@ -262,7 +262,7 @@ test('a start clears an earlier failure first and does not wait for etcd to join
   ]);
 });
 
-test('a waiting or refused start is not a crash, and a stop leaves no permission to start', async () => {
+test('a waiting or blocked start is not reported as a crash, and a stop removes the start markers', async () => {
   const directory = temporaryDirectory();
   const at = (name: string) => join(directory, name);
   let shown = 'ActiveState=activating\nSubState=start-pre\n';
@@ -282,7 +282,7 @@ test('a waiting or refused start is not a crash, and a stop leaves no permission
   expect(await services.observe()).toMatchObject({ kind: 'failed' });
 });
 
-test('an etcd that does not stop is killed at the deadline', async () => {
+test('an etcd that does not stop is killed after the grace period', async () => {
   let active = 'deactivating';
   const calls: string[] = [];
   const services = systemdServices({
@@ -298,7 +298,7 @@ test('an etcd that does not stop is killed at the deadline', async () => {
   expect(calls.filter((verb) => verb !== 'show')).toEqual(['stop', 'kill']);
 });
 
-test('a stop without patience kills at once, after telling systemd that it is to stay stopped', async () => {
+test('a stop with no grace period runs systemctl stop and then kills etcd immediately', async () => {
   const verbs: string[] = [];
   let active = 'active';
   const services = systemdServices({
@@ -313,7 +313,7 @@ test('a stop without patience kills at once, after telling systemd that it is to
   expect(verbs.slice(0, 3)).toEqual(['show', 'stop', 'kill']);
 });
 
-test('a restart kills the process, which systemd starts again, and stops nothing', async () => {
+test('a restart kills the process without stopping the unit, so that systemd restarts it', async () => {
   const child = spawn('/bin/sleep', ['60']);
   const verbs: string[] = [];
   const services = systemdServices({
@@ -327,10 +327,10 @@ test('a restart kills the process, which systemd starts again, and stops nothing
   expect(child.signalCode).toBe('SIGKILL');
   expect(verbs).toEqual(['show', 'reset-failed', 'kill']);
   await services.restart();
-  expect(verbs.slice(3), 'it is gone').toEqual(['show']);
+  expect(verbs.slice(3), 'no kill once the process has exited').toEqual(['show']);
 });
 
-test('the last words of etcd are the end of its journal, never longer than asked for', async () => {
+test('logTail returns the end of the journal within the size limit', async () => {
   const asked: string[] = [];
   const entry = (message: string) => `${JSON.stringify({ MESSAGE: message })}\n`;
   let answer = exited(entry('panic: älter') + entry('goroutine 1'));
@@ -351,10 +351,10 @@ test('the last words of etcd are the end of its journal, never longer than asked
 });
 
 test.each([
-  ['it ended by itself a moment before', 'failed', undefined],
-  ['it is still there', 'deactivating', expect.stringContaining('not loaded')],
+  ['it exited just before', 'failed', undefined],
+  ['it is still stopping', 'deactivating', expect.stringContaining('not loaded')],
 ])(
-  'a kill that systemctl reports as failed is judged by what is left: %s',
+  'a failed systemctl kill is an error only if etcd is still running: %s',
   async (_what, left, complaint) => {
     let active = 'deactivating';
     const services = systemdServices({
@@ -375,7 +375,7 @@ test.each([
   },
 );
 
-test('a unit is read with what a distribution passes to etcd', async () => {
+test("readUnit returns a distribution unit's command line and environment", async () => {
   const { services } = scripted(
     () =>
       `${loaded}FragmentPath=/lib/systemd/system/etcd.service\nDropInPaths=/etc/a.conf /etc/b.conf\nType=notify\nUser=etcd\nGroup=\n` +
@@ -402,7 +402,7 @@ test.each([
   ['disabled', ['enable --no-ask-password etcd.service']],
   // Enabled by a symlink in /run, which does not survive a reboot.
   ['enabled-runtime', ['enable --no-ask-password etcd.service']],
-])('of a unit that is %s, enabling asks systemd for what is missing and no more', async (state, expected) => {
+])('enabling a unit that is %s calls systemctl only if needed', async (state, expected) => {
   const { services, calls } = scripted(() => `UnitFileState=${state}\n`);
   await services.enable();
   expect(calls).toEqual(expected);
@@ -411,17 +411,20 @@ test.each([
 test.each([
   ['masked', false],
   ['loaded', true],
-])('a service that is %s and disabled is started by nothing else', async (state, bySystemctl) => {
-  const { services, calls, at } = scripted(() => `LoadState=${state}\n`);
-  for (const directory of ['multi-user.target.wants', 'other.service.requires', 'etcd.service.d'])
-    mkdirSync(at(directory));
-  const wants = ['multi-user.target.wants/etcd.service', 'other.service.requires/etcd.service'];
-  const others = ['multi-user.target.wants/ssh.service', 'etcd.service.d/etcd.service'];
-  for (const each of [...wants, ...others]) symlinkSync('/lib/systemd/system/gone.service', at(each));
-  await services.disable();
-  expect(calls).toEqual(['disable --no-ask-password etcd.service']);
-  // systemctl removes the symlinks itself unless the unit is masked.
-  const there = (name: string) => lstatSync(at(name), { throwIfNoEntry: false }) !== undefined;
-  expect(wants.map(there)).toEqual([bySystemctl, bySystemctl]);
-  expect(others.map(there)).toEqual([true, true]);
-});
+])(
+  'disabling a %s unit removes its dependency symlinks directly only if it is masked',
+  async (state, bySystemctl) => {
+    const { services, calls, at } = scripted(() => `LoadState=${state}\n`);
+    for (const directory of ['multi-user.target.wants', 'other.service.requires', 'etcd.service.d'])
+      mkdirSync(at(directory));
+    const wants = ['multi-user.target.wants/etcd.service', 'other.service.requires/etcd.service'];
+    const others = ['multi-user.target.wants/ssh.service', 'etcd.service.d/etcd.service'];
+    for (const each of [...wants, ...others]) symlinkSync('/lib/systemd/system/gone.service', at(each));
+    await services.disable();
+    expect(calls).toEqual(['disable --no-ask-password etcd.service']);
+    // systemctl removes the symlinks itself unless the unit is masked.
+    const there = (name: string) => lstatSync(at(name), { throwIfNoEntry: false }) !== undefined;
+    expect(wants.map(there)).toEqual([bySystemctl, bySystemctl]);
+    expect(others.map(there)).toEqual([true, true]);
+  },
+);

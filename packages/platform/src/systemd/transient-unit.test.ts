@@ -36,7 +36,7 @@ function systemd(states: string[], started: ProgramResult = ok()) {
 }
 
 describe('a transient unit', () => {
-  it('is begun once, waited for, and cleared away', async () => {
+  it('is started once, awaited and cleaned up', async () => {
     const { units, unit, calls } = systemd([
       '',
       'ActiveState=activating',
@@ -55,13 +55,13 @@ describe('a transient unit', () => {
     ]);
   });
 
-  it('that systemd has taken and not begun yet is waited for', async () => {
+  it('that is still queued is awaited', async () => {
     const queued = 'ActiveState=inactive\nJob=4711';
     const { units, unit } = systemd(['ActiveState=inactive', queued, queued, 'ActiveState=active']);
     expect(await units.run(unit)).toEqual({ kind: 'succeeded' });
   });
 
-  it('is not stopped because systemd does not answer once', async () => {
+  it('is not stopped if a systemctl call times out', async () => {
     const { units, unit, calls } = systemd([
       'ActiveState=activating',
       'no answer',
@@ -75,7 +75,7 @@ describe('a transient unit', () => {
     expect(silent.calls).toEqual(['show']);
   });
 
-  it('that runs already, for an agent before this one, is waited for and not begun again', async () => {
+  it('left running by a previous agent is awaited and not started again', async () => {
     const { units, unit, calls } = systemd([
       'ActiveState=activating',
       'ActiveState=activating',
@@ -89,12 +89,12 @@ describe('a transient unit', () => {
     ['ActiveState=failed\nResult=exit-code\nExecMainStatus=100', '/usr/bin/x exited with 100'],
     ['ActiveState=failed\nResult=timeout', '/usr/bin/x did not finish in time'],
     ['ActiveState=inactive', '/usr/bin/x was stopped'],
-  ])('that ends as %j fails with the end of what it printed', async (state, why) => {
+  ])('that finishes as %j fails with the tail of its output', async (state, why) => {
     const { units, unit } = systemd(['', state]);
     expect(await units.run(unit)).toEqual({ kind: 'failed', why, tail: 'E: it said why', mayRun: false });
   });
 
-  it('that systemd does not take is told', async () => {
+  it('that systemd-run cannot start is reported as failed', async () => {
     const { units, unit } = systemd([''], bad('Failed to connect to bus'));
     expect(await units.run(unit)).toMatchObject({
       kind: 'failed',
@@ -102,7 +102,7 @@ describe('a transient unit', () => {
     });
   });
 
-  it('gets its command line as it is, behind a line that ends what systemd-run reads', () => {
+  it('gets its command line unchanged after the -- separator', () => {
     const { unit } = systemd(['']);
     const words = startArguments(unit);
     expect(words.slice(words.indexOf('--') + 1)).toEqual([...unit.argv]);

@@ -15,7 +15,7 @@ const unit: EtcdUnit = {
   diskVerifiedFile: '/run/etcd-agent/cleared',
 };
 
-test('the drop-in owns how etcd is called, and lets it start only on data or with a permit', () => {
+test('the drop-in overrides the etcd command line, start conditions and restart policy', () => {
   const lines = renderDropIn({ ...unit, user: 'etcd', group: 'etcd' }).split('\n');
   expect(lines[0]).toBe(unitFileHead);
   // The scripts themselves are tested in start-condition.test.ts.
@@ -55,7 +55,7 @@ test('the drop-in owns how etcd is called, and lets it start only on data or wit
   ]);
 });
 
-test('a user is set only when one is given, and the WAL condition follows a WAL directory of its own', () => {
+test('the user is set only if given, and the start condition checks a separate WAL directory', () => {
   const text = renderDropIn({ ...unit, walDir: '/ssd/wal', workingDirectory: '/srv' });
   expect(text).not.toMatch(/^(User|Group)=/m);
   expect(text).toContain('"/ssd/wal"/*.wal');
@@ -69,11 +69,11 @@ test('a unit without disk verification only guards against an empty data directo
   ]);
 });
 
-test("an account whose group has another name runs in that group, not in that of a distribution's unit", () => {
+test("a user without a group resets the group set by the distribution's unit", () => {
   expect(renderDropIn({ ...unit, user: 'etcd' })).toMatch(/^User=etcd\nGroup=$/m);
 });
 
-test('a percent sign in a path is not taken for a specifier; a space in the binary is quoted', () => {
+test('a percent sign in a path is escaped, and a binary path with a space is quoted', () => {
   const text = renderDropIn({ ...unit, binary: '/opt/my etcd/etcd', dataDir: '/data/100%/x' });
   expect(text).toContain('\nExecStart="/opt/my etcd/etcd"\n');
   expect(text).toContain('"/data/100%%/x/member/wal"/*.wal');
@@ -85,17 +85,17 @@ test.each([
   ['a glob', { walDir: '/var/*' }],
   ['a variable', { binary: '/usr/bin/$ETCD' }],
   ['a quote', { binary: '/usr/bin/"etcd' }],
-  ['a way up', { firstStartPermitFile: '/var/lib/../../tmp/permit' }],
+  ['a path with ..', { firstStartPermitFile: '/var/lib/../../tmp/permit' }],
   ['an empty path', { firstStartPermitFile: '' }],
-  ['a clearance that would trigger', { diskVerifiedFile: '|/run/etcd-agent/cleared' }],
+  ['a path with the | prefix of a triggering condition', { diskVerifiedFile: '|/run/etcd-agent/cleared' }],
   ['a user with a line feed', { user: 'etcd\nUser=root' }],
-])('%s is refused', (_what, change) => {
+])('%s is rejected', (_what, change) => {
   expect(() => renderDropIn({ ...unit, ...change })).toThrow(
     expect.objectContaining({ name: 'ServiceError' }),
   );
 });
 
-test('whatever path is given, it is refused or stands whole in one line of its own', () => {
+test('any path is either rejected or written intact on a single line', () => {
   const lines = renderDropIn(unit).split('\n').length;
   const segment = fc.string({
     unit: fc.constantFrom('a', '/', '%', ' ', '\n', '"', '*', '\\', '$', 'é', '.'),
@@ -122,7 +122,7 @@ test('whatever path is given, it is refused or stands whole in one line of its o
 const analyze = await runProgram('systemd-analyze', ['--version'], { timeoutMs: 60_000 });
 
 test.runIf(analyze.kind === 'exited')(
-  'systemd finds nothing to complain about in the unit with its drop-in',
+  'systemd-analyze verify accepts the unit with its drop-in',
   async () => {
     const directory = temporaryDirectory();
     const real = { ...unit, binary: '/bin/true', dataDir: '/data/100%/with space', user: 'daemon' };

@@ -37,7 +37,7 @@ function journalOf(entries: readonly Readonly<Record<string, string>>[]) {
   return { asked, journal: new UnitJournal('etcd.service', journalctl) };
 }
 
-test('the words on which each of the last runs ended are there, however long the stacks behind them', async () => {
+test('the fatal message of each recent run is kept, however long its stack traces are', async () => {
   const { journal } = journalOf(['a', 'b', 'c'].flatMap((run) => faulty(run, 400)));
   const text = await journal.lastRuns(100_000);
   expect(text.match(/^unexpected fault address/gm)).toHaveLength(3);
@@ -45,7 +45,7 @@ test('the words on which each of the last runs ended are there, however long the
   expect(text).not.toContain('goroutine');
 });
 
-test('a run that served for long leaves room for the words of the others', async () => {
+test('a run with a long log does not crowd out the fatal messages of other runs', async () => {
   const chatter = Array.from({ length: 5_000 }, (_, at) => etcd('b', `apply request took too long ${at}`));
   const [start, ...end] = faulty('b', 1);
   const { journal } = journalOf([...faulty('a', 1), start!, ...chatter, ...end, ...faulty('c', 1)]);
@@ -54,7 +54,7 @@ test('a run that served for long leaves room for the words of the others', async
   expect(text.match(/^unexpected fault address/gm)).toHaveLength(3);
 });
 
-test('what a run printed that is over is read once', async () => {
+test('the output of a finished run is read from the journal only once', async () => {
   const { journal, asked } = journalOf([...faulty('a', 1), ...faulty('b', 1)]);
   expect(await journal.lastRuns(10_000)).toBe(await journal.lastRuns(10_000));
   const runs = ['_SYSTEMD_INVOCATION_ID=a', '_SYSTEMD_INVOCATION_ID=b'];

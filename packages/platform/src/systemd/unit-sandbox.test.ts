@@ -17,7 +17,7 @@ test.each([
   [{ dataDir: '/home/etcd/data' }, ['ProtectSystem=full', 'PrivateTmp=yes']],
   [{ dataDir: '/usr/local/etcd' }, ['ProtectHome=yes', 'PrivateTmp=yes']],
   [{ dataDir, walDir: '/var/tmp/wal' }, ['ProtectSystem=full', 'ProtectHome=yes']],
-])('no setting closes the place where the data lies: %j', (places, settings) => {
+])('the sandbox omits settings that would block the data or WAL directory: %j', (places, settings) => {
   expect(closing(renderSandbox(places))).toEqual(settings);
 });
 
@@ -29,7 +29,7 @@ test('every line is a setting with a plain value, or a comment', () => {
 
 const analyze = await runProgram('systemd-analyze', ['--version'], { timeoutMs: 60_000 });
 
-test.runIf(analyze.kind === 'exited')('systemd knows every setting of it', async () => {
+test.runIf(analyze.kind === 'exited')('systemd-analyze verify accepts every sandbox setting', async () => {
   const directory = temporaryDirectory();
   const unit = { binary: '/bin/true', environmentFile: '/x', firstStartPermitFile: '/y', dataDir };
   const write = (name: string, text: string) => writeFileSync(join(directory, name), text);

@@ -38,7 +38,7 @@ export function runChildProgram(body: string, args: readonly string[] = []): Chi
     async line() {
       const next = await lines.next();
       if (next.done) {
-        throw new Error('the child program ended without another line');
+        throw new Error('the child program exited before printing another line');
       }
       return next.value;
     },

@@ -24,7 +24,7 @@ export async function eventually<T>(
       return value;
     }
     if (performance.now() > untilMs) {
-      throw new Error(`did not happen within ${limitMs} ms`);
+      throw new Error(`the condition was not met within ${limitMs} ms`);
     }
     await delay(20);
   }

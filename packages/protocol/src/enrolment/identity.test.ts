@@ -12,7 +12,7 @@ const agent = 'etcd-agent://prod/agent/etcd0';
 const coordinator = 'etcd-agent://prod/coordinator/main';
 
 describe('the identity in a certificate', () => {
-  it('reads back as it was written, whatever foreign URIs stand beside it', () => {
+  it('round-trips alongside URIs of other schemes', () => {
     fc.assert(
       fc.property(
         identities,
@@ -24,14 +24,14 @@ describe('the identity in a certificate', () => {
     );
   });
 
-  it('is none where two URIs of our scheme would leave a choice', () => {
+  it('is rejected as ambiguous if there are two etcd-agent URIs', () => {
     expect(identityOf([agent, coordinator])).toBeUndefined();
     expect(identityOf([agent, agent])).toBeUndefined();
     expect(identityOf([agent, 'ETCD-AGENT://prod/coordinator/main'])).toBeUndefined();
     expect(identityOf([agent, 'etcd-agent://nonsense'])).toBeUndefined();
   });
 
-  it('is none for any other text', () => {
+  it('is parsed only from its exact canonical URI', () => {
     fc.assert(
       fc.property(
         fc.oneof(
@@ -68,11 +68,11 @@ describe('the identity in a certificate', () => {
     'etcd-agent://prod:1/agent/etcd0',
     'etcd-agent://prod/agent/étcd0',
     ' etcd-agent://prod/agent/etcd0',
-  ])('%j is none', (uri) => {
+  ])('%j is rejected', (uri) => {
     expect(identityOf([uri])).toBeUndefined();
   });
 
-  it('is not written for what is no name', () => {
+  it('cannot be created with an invalid cluster or node name', () => {
     for (const name of [
       '',
       '..',
@@ -97,8 +97,8 @@ describe('the identity in a certificate', () => {
   });
 });
 
-describe('the role on an agent', () => {
-  it('follows from the certificate’s role, in the own cluster only', () => {
+describe("the caller's role", () => {
+  it('comes from its certificate, and only within the same cluster', () => {
     expect(callerRole(identityOf([coordinator]), 'prod')).toBe('coordinator');
     expect(callerRole(identityOf([agent]), 'prod')).toBe('peer');
     expect(callerRole(identityOf([coordinator]), 'test')).toBeUndefined();
@@ -107,7 +107,7 @@ describe('the role on an agent', () => {
     expect(callerRole(identityOf(['etcd-agent://prod/monitor/etcd0']), 'prod')).toBeUndefined();
   });
 
-  it('is not coordinator because an agent is called coordinator', () => {
+  it('is peer for an agent that is named coordinator', () => {
     expect(callerRole(identityOf(['etcd-agent://prod/agent/coordinator']), 'prod')).toBe('peer');
   });
 });

@@ -18,7 +18,7 @@ const tokens: fc.Arbitrary<JoinToken> = fc.record({
 const line = encodeToken(sampleToken);
 
 describe('a join token', () => {
-  it('reads back as it was written, with white space around it', () => {
+  it('round-trips, ignoring surrounding whitespace', () => {
     fc.assert(
       fc.property(tokens, fc.constantFrom('', '\n', '\r\n', ' \t'), (token, space) => {
         expect(decodeToken(space + encodeToken(token) + space)).toEqual({ kind: 'ok', token });
@@ -26,7 +26,7 @@ describe('a join token', () => {
     );
   });
 
-  it('is one line of letters that no shell needs quoted', () => {
+  it('is a single line that needs no shell quoting', () => {
     fc.assert(
       fc.property(tokens, (token) => {
         expect(encodeToken(token)).toMatch(/^[A-Za-z0-9._-]+$/);
@@ -34,13 +34,13 @@ describe('a join token', () => {
     );
   });
 
-  it('cut anywhere is refused', () => {
+  it('is rejected if it is truncated at any point', () => {
     for (let length = 0; length < line.length; length += 1) {
-      expect(decodeToken(line.slice(0, length)).kind, `${length} letters`).toBe('malformed');
+      expect(decodeToken(line.slice(0, length)).kind, `${length} characters`).toBe('malformed');
     }
   });
 
-  it('with one letter changed, dropped or put in is refused', () => {
+  it('is rejected if one character is changed or inserted', () => {
     const letters = fc.constantFrom(...'AZaz09-_.=+/!');
     fc.assert(
       fc.property(fc.nat(line.length - 1), letters, fc.constantFrom(0, 1), (at, letter, cut) => {
@@ -50,7 +50,7 @@ describe('a join token', () => {
     );
   });
 
-  it('says what is wrong and never quotes the secret', () => {
+  it('that is malformed gets an explanation that does not quote the secret', () => {
     expect(decodeToken(' \n')).toEqual({ kind: 'malformed', why: 'the file is empty' });
     expect(decodeToken('-----BEGIN CERTIFICATE-----')).toMatchObject({
       why: expect.stringContaining('does not begin with etcd-agent-join-v1.'),
@@ -62,7 +62,7 @@ describe('a join token', () => {
     }
   });
 
-  it('is not made from fields that are not whole', () => {
+  it('cannot be encoded from invalid fields', () => {
     expect(() => encodeToken({ ...sampleToken, secret: 'short' })).toThrow();
     expect(() => encodeToken({ ...sampleToken, node: '../etcd0' })).toThrow();
     expect(() => encodeToken({ ...sampleToken, expiresAt: 'tomorrow' })).toThrow();

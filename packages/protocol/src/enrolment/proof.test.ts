@@ -11,8 +11,8 @@ const key = enrolmentKey(sampleToken.secret, exporter);
 const hashes = fc.stringMatching(/^[0-9a-f]{64}$/);
 const names = fc.stringMatching(/^[a-z0-9]{1,8}$/);
 
-describe('the key of an enrolment', () => {
-  it('is the same at both ends of one connection, and another on every other connection', () => {
+describe('the enrolment key', () => {
+  it('is the same on both sides of a connection and differs between connections', () => {
     expect(enrolmentKey(sampleToken.secret, exporter)).toEqual(key);
     const bytes = fc.uint8Array({ minLength: exporterBytes, maxLength: exporterBytes });
     fc.assert(
@@ -24,11 +24,11 @@ describe('the key of an enrolment', () => {
     );
   });
 
-  it('is another for another secret', () => {
+  it('depends on the secret', () => {
     expect(enrolmentKey('BAECAwQFBgcICQoLDA0ODw', exporter)).not.toEqual(key);
   });
 
-  it('is not made from half an exporter or half a secret', () => {
+  it('cannot be derived from a short exporter value or secret', () => {
     expect(() => enrolmentKey(sampleToken.secret, exporter.slice(1))).toThrow(RangeError);
     expect(() => enrolmentKey(sampleToken.secret, new Uint8Array())).toThrow(RangeError);
     expect(() => enrolmentKey(sampleToken.secret.slice(4), exporter)).toThrow(RangeError);
@@ -37,7 +37,7 @@ describe('the key of an enrolment', () => {
 });
 
 describe('a proof', () => {
-  it('of the coordinator, sent back, is no proof of the agent, even over the same hash', () => {
+  it("from the coordinator cannot be reflected as the agent's proof, even for the same hash", () => {
     fc.assert(
       fc.property(hashes, (hash) => {
         expect(proofsEqual(coordinatorProof(key, context, hash), agentProof(key, context, hash))).toBe(false);
@@ -45,7 +45,7 @@ describe('a proof', () => {
     );
   });
 
-  it('relayed from another connection is worth nothing', () => {
+  it('relayed from another connection does not match', () => {
     const relayed = enrolmentKey(sampleToken.secret, new Uint8Array(exporterBytes).fill(8));
     expect(
       proofsEqual(coordinatorProof(relayed, context, caHash), coordinatorProof(key, context, caHash)),
@@ -58,7 +58,7 @@ describe('a proof', () => {
   it.each([
     ['coordinator', coordinatorProof],
     ['agent', agentProof],
-  ] as const)('of the %s is another for another cluster, node or hash', (_who, proof) => {
+  ] as const)('from the %s depends on the cluster, node and hash', (_who, proof) => {
     const inputs = fc.tuple(names, names, hashes);
     fc.assert(
       fc.property(inputs, inputs, (left, right) => {
@@ -72,12 +72,12 @@ describe('a proof', () => {
     expect(proofsEqual(own, proof(key, context, publicKeyHash))).toBe(false);
   });
 
-  it('does not depend on where one name ends and the next begins', () => {
+  it('distinguishes cluster and node names that concatenate to the same text', () => {
     const left = coordinatorProof(key, { cluster: 'ab', node: 'c' }, caHash);
     expect(proofsEqual(left, coordinatorProof(key, { cluster: 'a', node: 'bc' }, caHash))).toBe(false);
   });
 
-  it('keeps its formula: both sides of different versions must agree on it', () => {
+  it('matches fixed test vectors, so that different versions interoperate', () => {
     expect(coordinatorProof(key, context, caHash)).toMatchInlineSnapshot(
       `"1f071973e6c7a14b33fea38a43e8b25b54e52be6358799d493c418714e8495f2"`,
     );
@@ -88,7 +88,7 @@ describe('a proof', () => {
 });
 
 describe('comparing proofs', () => {
-  it('is false, not an exception, for what is no proof', () => {
+  it('returns false instead of throwing for a malformed proof', () => {
     const own = coordinatorProof(key, context, caHash);
     for (const other of ['', own.slice(2), `${own}00`, 'zz'.repeat(32), own.replace(/^../, 'zz')]) {
       expect(proofsEqual(own, other)).toBe(false);

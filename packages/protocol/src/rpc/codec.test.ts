@@ -31,7 +31,7 @@ const messages: fc.Arbitrary<Message> = fc.oneof(
 const request = { jsonrpc: '2.0', id: 1, method: 'node.observe', params: {} };
 
 describe('a message', () => {
-  it('reads back as it was written', () => {
+  it('round-trips', () => {
     fc.assert(
       fc.property(messages, (message) => {
         expect(decodeMessage(encodeMessage(message))).toEqual(message);
@@ -39,20 +39,20 @@ describe('a message', () => {
     );
   });
 
-  it('is refused to be written when it is larger than a frame', () => {
+  it('cannot be encoded if it exceeds the frame size limit', () => {
     const result = 'x'.repeat(limits.frameBytesMax);
     expect(() => encodeMessage({ kind: 'result', id: 1, result })).toThrow(RangeError);
   });
 
-  it('counts bytes, not letters, against the largest frame', () => {
+  it('is measured in bytes, not characters, against the frame size limit', () => {
     const frame = (letters: number) => JSON.stringify({ jsonrpc: '2.0', id: 1, result: 'é'.repeat(letters) });
     expect(decodeMessage(frame(1000))).toBeDefined();
     expect(decodeMessage(frame(limits.frameBytesMax / 2))).toBeUndefined();
   });
 });
 
-describe('a frame that holds no message of this protocol', () => {
-  it('is undefined for any text, and never an exception', () => {
+describe('decoding an invalid frame', () => {
+  it('returns undefined for arbitrary text and never throws', () => {
     fc.assert(
       fc.property(fc.oneof(fc.string({ unit: 'binary' }), fc.json()), (frame) => {
         expect(decodeMessage(frame)).toBeUndefined();
@@ -64,37 +64,37 @@ describe('a frame that holds no message of this protocol', () => {
     ['a batch', [request]],
     ['a notification', { jsonrpc: '2.0', method: 'x', params: {} }],
     ['JSON-RPC 1.0', { ...request, jsonrpc: '1.0' }],
-    ['a text id', { ...request, id: '1' }],
+    ['a string id', { ...request, id: '1' }],
     ['a null id', { ...request, id: null }],
     ['a negative id', { ...request, id: -1 }],
-    ['an id beyond exact integers', { ...request, id: 2 ** 53 }],
+    ['an id above the safe integer range', { ...request, id: 2 ** 53 }],
     ['a fractional id', { ...request, id: 1.5 }],
     ['an empty method', { ...request, method: '' }],
-    ['a method of 65 letters', { ...request, method: 'm'.repeat(65) }],
-    ['no params', { jsonrpc: '2.0', id: 1, method: 'x' }],
-    ['params by position', { ...request, params: [1] }],
-    ['a request that is a result as well', { ...request, result: 1 }],
+    ['a method name of 65 characters', { ...request, method: 'm'.repeat(65) }],
+    ['a request without params', { jsonrpc: '2.0', id: 1, method: 'x' }],
+    ['positional params', { ...request, params: [1] }],
+    ['a request that also has a result', { ...request, result: 1 }],
     [
-      'a result that is an error as well',
+      'a result that also has an error',
       { jsonrpc: '2.0', id: 1, result: 1, error: { code: 1, message: '' } },
     ],
     ['an unknown key', { ...request, sender: 'coordinator' }],
     [
-      'an error with foreign data',
+      'an error with unknown data',
       { jsonrpc: '2.0', id: 1, error: { code: 1, message: '', data: { stack: '' } } },
     ],
-    ['an endless error message', { jsonrpc: '2.0', id: 1, error: { code: 1, message: 'x'.repeat(4001) } }],
-  ])('%s', (_what, body) => {
+    ['an oversized error message', { jsonrpc: '2.0', id: 1, error: { code: 1, message: 'x'.repeat(4001) } }],
+  ])('rejects %s', (_what, body) => {
     expect(decodeMessage(JSON.stringify(body))).toBeUndefined();
   });
 
-  it('nesting a hundred thousand deep', () => {
+  it('does not throw on JSON nested 100,000 levels deep', () => {
     const deep = '['.repeat(100_000) + ']'.repeat(100_000);
     expect(decodeMessage(deep)).toBeUndefined();
     expect(() => decodeMessage(`{"jsonrpc":"2.0","id":1,"method":"x","params":{"a":${deep}}}`)).not.toThrow();
   });
 
-  it('a key __proto__ changes nobody’s prototype', () => {
+  it('does not let a __proto__ key pollute a prototype', () => {
     const frame = '{"jsonrpc":"2.0","id":1,"method":"x","params":{"__proto__":{"admin":true}}}';
     const message = decodeMessage(frame);
     expect(message?.kind === 'request' && message.params.admin).toBeFalsy();

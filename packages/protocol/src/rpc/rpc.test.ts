@@ -61,11 +61,11 @@ const settled = () => new Promise<void>((resolve) => setImmediate(resolve));
 const never = () => new Promise<never>(() => {});
 
 describe('a call', () => {
-  it('gets its answer', async () => {
+  it('resolves with its response', async () => {
     await expect(link().caller.call('echo.text', { text: 'é' })).resolves.toEqual({ text: 'é' });
   });
 
-  it('gets its own answer when answers come in another order', async () => {
+  it('gets its own response if responses arrive out of order', async () => {
     const release: (() => void)[] = [];
     const { caller } = link({
       handlers: {
@@ -89,7 +89,7 @@ describe('a call', () => {
     });
   });
 
-  it('receives a fault of endless text, cut, over a link that stays up', async () => {
+  it('receives an oversized fault message truncated, and the link stays open', async () => {
     const endless = 'x'.repeat(100_000);
     const { caller, near } = link({
       handlers: { 'etcd.stop': () => Promise.reject(new Fault('failed', endless, endless)) },
@@ -101,7 +101,7 @@ describe('a call', () => {
     expect(near.closed).toBeUndefined();
   });
 
-  it('takes a fault code of a later version for an internal one', async () => {
+  it('treats an unknown fault code from a newer version as internal', async () => {
     const { caller, near, far } = link({ handlers: { 'etcd.stop': never } });
     const call = caller.call('etcd.stop', {});
     await settled();
@@ -110,13 +110,13 @@ describe('a call', () => {
     await expect(call).rejects.toMatchObject({ kind: 'internal', message: 'new' });
   });
 
-  it('with parameters that do not fit is not sent', async () => {
+  it('with invalid parameters is not sent', async () => {
     const { caller, near } = link();
     await expect(caller.call('echo.text', { text: 1 } as never)).rejects.toThrow();
     expect(near.sent).toEqual([]);
   });
 
-  it('larger than a frame is not sent and leaves nothing behind', async () => {
+  it('larger than a frame is not sent and leaks no timer', async () => {
     const { caller, near, timers } = link();
     await expect(caller.call('echo.text', { text: 'x'.repeat(limits.frameBytesMax) })).rejects.toThrow(
       RangeError,
@@ -126,7 +126,7 @@ describe('a call', () => {
     await expect(caller.call('echo.text', { text: 'small' })).resolves.toEqual({ text: 'small' });
   });
 
-  it('with an answer that does not fit fails without showing the answer', async () => {
+  it('with an invalid response fails without quoting the response', async () => {
     const { caller, far } = link({ handlers: { 'etcd.stop': never } });
     const call = caller.call('etcd.stop', {});
     far.send(encodeMessage({ kind: 'result', id: 1, result: { leaked: 'secret value' } }));
@@ -138,7 +138,7 @@ describe('a call', () => {
     expect((error as Fault).message).not.toContain('secret value');
   });
 
-  it('that is not answered in time says so, and the late answer is dropped', async () => {
+  it('times out without a response, and the late response is ignored', async () => {
     let answer = () => {};
     const { caller, timers, near } = link({
       handlers: { 'etcd.stop': () => new Promise((resolve) => (answer = () => resolve({}))) },
@@ -154,13 +154,13 @@ describe('a call', () => {
     await expect(caller.call('echo.text', { text: 'next' })).resolves.toEqual({ text: 'next' });
   });
 
-  it('keeps no timer once it is answered', async () => {
+  it('cancels its timer when the response arrives', async () => {
     const { caller, timers } = link();
     await caller.call('echo.text', { text: 'a' });
     expect(timers.count).toBe(0);
   });
 
-  it('rejects when the link is closed, and so does every later one', async () => {
+  it('rejects when the link closes, as do all later calls', async () => {
     const { caller, far, timers } = link({ handlers: { 'etcd.stop': never } });
     const calls = [caller.call('etcd.stop', {}), caller.call('etcd.stop', {})];
     await settled();
@@ -172,7 +172,7 @@ describe('a call', () => {
     expect(timers.count).toBe(0);
   });
 
-  it('beyond the cap is not sent, and is sent again once others have ended', async () => {
+  it('above the in-flight limit is not sent, and calls succeed again once others finish', async () => {
     const release: (() => void)[] = [];
     const { caller, near } = link({
       handlers: { 'etcd.stop': () => new Promise((resolve) => release.push(() => resolve({}))) },
@@ -187,7 +187,7 @@ describe('a call', () => {
   });
 
   it.each(['', 'hello', '[]', 'null', '{"jsonrpc":"2.0","id":1,"method":"etcd.stop","params":{}}'])(
-    'rejects at once and the link is closed with 4400 when %j comes instead of an answer',
+    'rejects immediately and closes the link with 4400 if it receives %j as a response',
     async (frame) => {
       const { caller, near, far } = link({ handlers: { 'etcd.stop': never } });
       const call = caller.call('etcd.stop', {});
@@ -198,7 +198,7 @@ describe('a call', () => {
     },
   );
 
-  it('survives any text and any JSON as an answer', async () => {
+  it('settles on any text or JSON response and never returns an invalid result', async () => {
     const frames = fc.oneof(
       fc.string(),
       fc.json(),
@@ -216,8 +216,8 @@ describe('a call', () => {
   });
 });
 
-describe('a serving end', () => {
-  it('refuses a role that the method does not name, before it looks at the parameters', async () => {
+describe('the RPC server', () => {
+  it('rejects an unauthorised role before it validates the parameters', async () => {
     const onRefused = vi.fn();
     const { caller, near, stop } = link({ role: 'peer', events: { onRefused } });
     await expect(caller.call('etcd.stop', {})).rejects.toMatchObject({ kind: 'unauthorised' });
@@ -240,7 +240,7 @@ describe('a serving end', () => {
     'toString',
     'hasOwnProperty',
     'valueOf',
-  ])('does not know the method %j', async (method) => {
+  ])('rejects the unknown method %j', async (method) => {
     const onRefused = vi.fn();
     const { near, far } = link({ events: { onRefused } });
     near.send(JSON.stringify({ jsonrpc: '2.0', id: 1, method, params: {} }));
@@ -250,7 +250,7 @@ describe('a serving end', () => {
     expect(far.closed).toBeUndefined();
   });
 
-  it('names what is wrong with parameters, not their values', async () => {
+  it('reports invalid parameters by name without quoting their values', async () => {
     const { near, far, stop } = link();
     near.send('{"jsonrpc":"2.0","id":1,"method":"echo.text","params":{"text":31337,"extra":"hunter2"}}');
     near.send('{"jsonrpc":"2.0","id":2,"method":"etcd.stop","params":{"__proto__":{"a":1},"force":true}}');
@@ -268,16 +268,16 @@ describe('a serving end', () => {
 
   it.each([
     ['throws', () => Promise.reject(new Error('/root/key.pem: -----BEGIN EC PRIVATE KEY-----'))],
-    ['throws what is no error', () => Promise.reject('-----BEGIN EC PRIVATE KEY-----')],
+    ['throws a non-Error value', () => Promise.reject('-----BEGIN EC PRIVATE KEY-----')],
     [
-      'throws before it has a promise',
+      'throws synchronously',
       () => {
         throw new TypeError('-----BEGIN EC PRIVATE KEY-----');
       },
     ],
-    ['answers what does not fit', async () => ({ key: '-----BEGIN EC PRIVATE KEY-----' }) as never],
-    ['answers nothing', async () => undefined as never],
-  ])('tells its owner, not the caller, what went wrong when a handler %s', async (_how, handler) => {
+    ['returns an invalid result', async () => ({ key: '-----BEGIN EC PRIVATE KEY-----' }) as never],
+    ['returns undefined', async () => undefined as never],
+  ])('passes the error details to onError, not to the caller, if a handler %s', async (_how, handler) => {
     const onError = vi.fn();
     const { caller, far } = link({ handlers: { 'etcd.stop': handler }, events: { onError } });
     await expect(caller.call('etcd.stop', {})).rejects.toMatchObject({ kind: 'internal' });
@@ -286,7 +286,7 @@ describe('a serving end', () => {
     await expect(caller.call('echo.text', { text: 'a' })).resolves.toEqual({ text: 'a' });
   });
 
-  it('survives a result that is larger than a frame', async () => {
+  it('returns an internal fault if a result is larger than a frame', async () => {
     const onError = vi.fn();
     const { caller } = link({
       handlers: { 'echo.text': async () => ({ text: 'x'.repeat(limits.frameBytesMax) }) },
@@ -296,7 +296,7 @@ describe('a serving end', () => {
     expect(onError).toHaveBeenCalledWith('echo.text', expect.any(RangeError));
   });
 
-  it('answers busy beyond the cap, and counts down as handlers end', async () => {
+  it('responds with busy above the in-flight limit until handlers finish', async () => {
     const onRefused = vi.fn();
     const release: (() => void)[] = [];
     const { near, far } = link({
@@ -317,7 +317,7 @@ describe('a serving end', () => {
     expect(release).toHaveLength(1);
   });
 
-  it('closes with 4400 at a frame that is no request, and serves nothing that follows it', async () => {
+  it('closes the link with 4400 on a frame that is not a request, and ignores later frames', async () => {
     for (const frame of ['', '{', '[]', '{"jsonrpc":"2.0","id":1,"result":{}}']) {
       const onRefused = vi.fn();
       const { near, far, stop } = link({ events: { onRefused } });
@@ -331,7 +331,7 @@ describe('a serving end', () => {
     }
   });
 
-  it('says nothing into a link that was closed while it worked', async () => {
+  it('sends no response if the link closed while the handler was running', async () => {
     let answer = () => {};
     const { near, far, caller } = link({
       handlers: { 'etcd.stop': () => new Promise((resolve) => (answer = () => resolve({}))) },
@@ -345,7 +345,7 @@ describe('a serving end', () => {
     expect(far.sent).toEqual([]);
   });
 
-  it('of the real methods survives anything, and runs nothing for a role without rights', async () => {
+  it("with the agent's methods handles any frame and runs no handler for an unauthorised role", async () => {
     const run = vi.fn(async () => ({}) as never);
     const handlers = Object.fromEntries(Object.keys(agentMethods).map((name) => [name, run])) as never;
     const allowed = (role: CallerRole) =>

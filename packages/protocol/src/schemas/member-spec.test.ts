@@ -11,11 +11,11 @@ const withEtcd = (change: Partial<Record<keyof MemberSpec['etcd'], unknown>>) =>
 });
 
 describe('a member spec', () => {
-  it('is accepted as it is, and reads back from JSON', () => {
+  it('round-trips through JSON', () => {
     expect(memberSpecSchema.parse(JSON.parse(JSON.stringify(sampleSpec)))).toEqual(sampleSpec);
   });
 
-  it('of every etcd version that distributions ship is accepted', () => {
+  it('is accepted with any etcd version format that distributions ship', () => {
     for (const version of [
       '3.3.25',
       '3.4.23',
@@ -28,7 +28,7 @@ describe('a member spec', () => {
     }
   });
 
-  it('is refused with an unknown key, at any depth', () => {
+  it('is rejected with an unknown key at any depth', () => {
     expect(accepts({ ...sampleSpec, exec: 'rm' })).toBe(false);
     expect(accepts(withEtcd({ forceNewCluster: true } as never))).toBe(false);
     expect(accepts({ ...sampleSpec, cluster: { ...sampleSpec.cluster, x: 1 } })).toBe(false);
@@ -36,11 +36,11 @@ describe('a member spec', () => {
 
   it.each([
     ['generation 0', { ...sampleSpec, generation: 0 }],
-    ['half a generation', { ...sampleSpec, generation: 1.5 }],
+    ['a fractional generation', { ...sampleSpec, generation: 1.5 }],
     ['no members', { ...sampleSpec, initialCluster: [] }],
     ['ten members', { ...sampleSpec, initialCluster: Array(10).fill(sampleSpec.initialCluster[0]) }],
-    ['a node with a path for a name', { ...sampleSpec, node: '../etcd0' }],
-    ['a member id in capitals', { ...sampleSpec, memberId: '8E9E05C52164694D' }],
+    ['a path as the node name', { ...sampleSpec, node: '../etcd0' }],
+    ['an uppercase member id', { ...sampleSpec, memberId: '8E9E05C52164694D' }],
     ['a decimal member id', { ...sampleSpec, memberId: '10276657743932975437' }],
     [
       'a token with a line break',
@@ -49,14 +49,14 @@ describe('a member spec', () => {
     ['no agents', { ...sampleSpec, agents: [] }],
     ['an agent without address', { ...sampleSpec, agents: [{ ...sampleSpec.agents[0], address: '' }] }],
     ['a version with a second line', withEtcd({ version: '3.4.23\nETCD_FORCE_NEW_CLUSTER=true' })],
-    ['a version that is a word', withEtcd({ version: 'latest' })],
-    ['a heartbeat of nothing', withEtcd({ heartbeatInterval: 0 })],
+    ['a non-numeric version', withEtcd({ version: 'latest' })],
+    ['a heartbeat interval of 0', withEtcd({ heartbeatInterval: 0 })],
     [
       'a retention with a second variable',
       withEtcd({ autoCompactionRetention: '1\nETCD_FORCE_NEW_CLUSTER=true' }),
     ],
     ['no client URL', withEtcd({ listenClientURLs: [] })],
-  ])('is refused with %s', (_what, spec) => {
+  ])('is rejected with %s', (_what, spec) => {
     expect(accepts(spec)).toBe(false);
   });
 
@@ -72,7 +72,7 @@ describe('a member spec', () => {
     'https://$(id):2380',
     'https://192.168.124.22:2380\n',
     'unix:///tmp/x',
-  ])('is refused with the URL %j', (url) => {
+  ])('is rejected with the URL %j', (url) => {
     expect(etcdSettingsSchema.safeParse({ ...sampleSpec.etcd, listenPeerURLs: [url] }).success).toBe(false);
   });
 
@@ -111,7 +111,7 @@ describe('a path', () => {
     '/var/lib/é',
     '/var/lib/a\0',
     `/${'a'.repeat(512)}`,
-  ])('%j is refused', (path) => {
+  ])('%j is rejected', (path) => {
     expect(pathSchema.safeParse(path).success).toBe(false);
   });
 
@@ -122,7 +122,7 @@ describe('a path', () => {
     },
   );
 
-  it('that is accepted means one place and needs no quoting', () => {
+  it('that is accepted is normalized and needs no quoting', () => {
     const parts = fc.array(fc.oneof(fc.constantFrom('.', '..', '', 'a', '.a', '..a'), fc.string()), {
       maxLength: 5,
     });

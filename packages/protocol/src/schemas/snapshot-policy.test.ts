@@ -11,11 +11,11 @@ const snapshot = (hoursAgo: number, verified = true) => ({
 const hoursOf = (going: readonly { at: string }[]) => going.map(({ at }) => (now - Date.parse(at)) / hourMs);
 
 it.each<[string, [number, boolean?][], number[]]>([
-  ['more than are kept: the oldest go', [[1], [2], [3], [4]], [4, 3]],
-  ['too old ones, though few', [[1], [90]], [90]],
-  ['the newest verified one, however old it is: it stays', [[500]], []],
+  ['prunes the oldest snapshots above the count limit', [[1], [2], [3], [4]], [4, 3]],
+  ['prunes expired snapshots even within the count limit', [[1], [90]], [90]],
+  ['keeps the newest verified snapshot regardless of its age', [[500]], []],
   [
-    'none verified: all stay',
+    'keeps all snapshots if none is verified',
     [
       [1, false],
       [2, false],
@@ -23,14 +23,14 @@ it.each<[string, [number, boolean?][], number[]]>([
     ],
     [],
   ],
-  ['not verified ones newer than the newest verified: they stay', [[1, false], [2], [3]], []],
-  ['not verified ones that a newer verified one has overtaken: they go', [[1], [2, false], [3]], [2]],
-])('of snapshots with %s', (_what, all, going) => {
+  ['keeps unverified snapshots newer than the newest verified one', [[1, false], [2], [3]], []],
+  ['prunes unverified snapshots older than a verified one', [[1], [2, false], [3]], [2]],
+])('snapshot retention %s', (_what, all, going) => {
   const list = all.map(([hours, verified]) => snapshot(hours, verified));
   expect(hoursOf(snapshotsToPrune(list, { keep: 2, maxAgeMs: 72 * hourMs }, now))).toEqual(going);
 });
 
-it('never takes the newest verified one, and nothing that has no newer verified one', () => {
+it('a snapshot is pruned only if another verified one is at least as recent', () => {
   const any = fc.record({ hours: fc.nat(2_000), verified: fc.boolean() });
   fc.assert(
     fc.property(fc.array(any), fc.integer({ min: 1, max: 5 }), fc.nat(1_000), (all, keep, hours) => {

@@ -8,7 +8,7 @@ it.each([
   [1_023 * 1024, '1023 KiB'],
   [160 * 1024 ** 2, '160 MiB'],
   [8 * 1024 ** 3, '8.00 GiB'],
-])('%d bytes are %s', (bytes, text) => {
+])('formats %d bytes as %s', (bytes, text) => {
   expect(sizeText(bytes)).toBe(text);
 });
 
@@ -20,6 +20,6 @@ it.each([
   [5_400_000, '90 min'],
   [86_400_000, '24 h'],
   [7 * 86_400_000, '7 days'],
-])('%d ms are %s', (ms, text) => {
+])('formats %d ms as %s', (ms, text) => {
   expect(timeText(ms)).toBe(text);
 });
