@@ -32,8 +32,6 @@ const slowUnitTests = [
 ];
 const isQuick = process.env.npm_lifecycle_event === 'test:unit';
 
-const thorough = process.env.ETCD_AGENT_TEST_THOROUGH !== undefined;
-
 /**
  * Files share their worker's process and what it has loaded: loading that anew for each of a hundred files took a third of
  * their CPU. Node's TLS must be whole before any of them: one that begins elsewhere in it leaves the next `tls.createSecureContext`
@@ -99,7 +97,7 @@ export default defineConfig({
           ...unisolated,
           maxWorkers: 3,
           // They run at the lowest priority, beside whole machines that boot; strikes at every step take minutes.
-          testTimeout: thorough ? 1_800_000 : 600_000,
+          testTimeout: 600_000,
           hookTimeout: 180_000,
         },
       },

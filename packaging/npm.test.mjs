@@ -55,20 +55,17 @@ describe('npm install -g', { timeout: 300_000 }, () => {
   });
 
   const hasGit = spawnSync('git', ['--version']).status === 0;
-  test.runIf(hasGit && process.env.ETCD_AGENT_TEST_THOROUGH !== undefined)(
-    'of a git address builds them, and gives them too',
-    () => {
-      const repository = join(work, 'repository');
-      const left = ['node_modules', 'dist', 'bundle', '.cache', '.git', 'out', 'npm'];
-      cpSync(root, repository, {
-        recursive: true,
-        filter: (path) => relative(root, path) === '' || !left.includes(basename(path)),
-      });
-      const git = (...args) => execFileSync('git', ['-C', repository, ...args], { stdio: 'pipe' });
-      git('init', '-q');
-      git('add', '-A');
-      git('-c', 'user.name=test', '-c', 'user.email=test@localhost', 'commit', '-q', '-m', 'all of it');
-      expectPrograms(installed('git', `git+file://${repository}`));
-    },
-  );
+  test.runIf(hasGit)('of a git address builds them, and gives them too', () => {
+    const repository = join(work, 'repository');
+    const left = ['node_modules', 'dist', 'bundle', '.cache', '.git', 'out', 'npm'];
+    cpSync(root, repository, {
+      recursive: true,
+      filter: (path) => relative(root, path) === '' || !left.includes(basename(path)),
+    });
+    const git = (...args) => execFileSync('git', ['-C', repository, ...args], { stdio: 'pipe' });
+    git('init', '-q');
+    git('add', '-A');
+    git('-c', 'user.name=test', '-c', 'user.email=test@localhost', 'commit', '-q', '-m', 'all of it');
+    expectPrograms(installed('git', `git+file://${repository}`));
+  });
 });

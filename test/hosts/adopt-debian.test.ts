@@ -5,14 +5,14 @@ import { until } from './lab/commands.js';
 import { fromCheckout, type Host } from './lab/host.js';
 import type { Lab } from './lab/lab.js';
 import { patroniFile, sql, startPatroni } from './lab/patroni.js';
-import { thoroughStory } from './lab/story.js';
+import { story } from './lab/story.js';
 import { Adoption } from './layouts/adoption.js';
 import { withoutAgent } from './layouts/agents.js';
 import { debian } from './layouts/debian.js';
 import { copyToHost, etcdctl, mustEtcdctl } from './layouts/layout.js';
 import * as scenario from './layouts/scenario.js';
 
-await thoroughStory(withoutAgent, adoptDebian, {
+await story(withoutAgent, adoptDebian, {
   equip: (name) => (name === 'etcd0' ? { ...fromCheckout, layers: ['patroni'] } : fromCheckout),
 });
 

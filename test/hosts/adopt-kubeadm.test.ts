@@ -2,18 +2,17 @@
 import { existsSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
-import { thorough } from '../support/thorough.js';
 import type { Host } from './lab/host.js';
 import type { Lab } from './lab/lab.js';
-import { thoroughStory } from './lab/story.js';
+import { story } from './lab/story.js';
 import { Adoption } from './layouts/adoption.js';
 import { topologyFile, withoutAgent } from './layouts/agents.js';
 import { installKubeadm, kubeadm, kubeadmPhase } from './layouts/kubeadm.js';
 import { survivesPowerCut } from './layouts/power-cut.js';
 import * as scenario from './layouts/scenario.js';
 
-if (thorough && !installKubeadm()) test.skip('kubeadm cannot be installed', () => {});
-else await thoroughStory(withoutAgent, adoptKubeadm);
+if (!installKubeadm()) test.skip('adoption from kubeadm (not run here: kubeadm cannot be installed)');
+else await story(withoutAgent, adoptKubeadm);
 
 function adoptKubeadm(lab: Lab): void {
   const [first, second, third] = lab.hosts as [Host, Host, Host];

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { Host } from './lab/host.js';
 import type { Lab } from './lab/lab.js';
-import { thoroughStory } from './lab/story.js';
+import { story } from './lab/story.js';
 import { Adoption } from './layouts/adoption.js';
 import { withoutAgent } from './layouts/agents.js';
 import { kubespray } from './layouts/kubespray.js';
@@ -11,7 +11,7 @@ import { survivesPowerCut } from './layouts/power-cut.js';
 import * as scenario from './layouts/scenario.js';
 import { Writer } from './layouts/writer.js';
 
-await thoroughStory(withoutAgent, adoptKubespray);
+await story(withoutAgent, adoptKubespray);
 
 function adoptKubespray(lab: Lab): void {
   const [first, second, third] = lab.hosts as [Host, Host, Host];

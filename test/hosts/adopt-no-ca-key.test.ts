@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { until } from './lab/commands.js';
 import type { Host } from './lab/host.js';
 import type { Lab } from './lab/lab.js';
-import { thoroughStory } from './lab/story.js';
+import { story } from './lab/story.js';
 import { Adoption, adoptedFile } from './layouts/adoption.js';
 import { withoutAgent } from './layouts/agents.js';
 import { etcdctl, onAll } from './layouts/layout.js';
@@ -13,7 +13,7 @@ import { acceptedAsPeer } from './layouts/peer-access.js';
 import { runbook } from './layouts/runbook.js';
 import * as scenario from './layouts/scenario.js';
 
-await thoroughStory(withoutAgent, adoptWithoutCaKey);
+await story(withoutAgent, adoptWithoutCaKey);
 
 function adoptWithoutCaKey(lab: Lab): void {
   const [first, second, third] = lab.hosts as [Host, Host, Host];

@@ -5,14 +5,14 @@ import { expect, test } from 'vitest';
 import type { Host } from './lab/host.js';
 import type { Lab } from './lab/lab.js';
 import { runDir } from './lab/places.js';
-import { thoroughStory } from './lab/story.js';
+import { story } from './lab/story.js';
 import { adoptOptions, inspectAndInit, installAgents, withoutAgent } from './layouts/agents.js';
 import { footprint } from './layouts/footprint.js';
 import { kubespray } from './layouts/kubespray.js';
 import { endpointsHealthy, type ForeignCluster, onAll } from './layouts/layout.js';
 import { Writer } from './layouts/writer.js';
 
-await thoroughStory(withoutAgent, adoptOtherUnit);
+await story(withoutAgent, adoptOtherUnit);
 
 function adoptOtherUnit(lab: Lab): void {
   // Kubespray numbers its members from 1.

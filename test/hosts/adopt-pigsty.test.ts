@@ -2,14 +2,14 @@
 import { expect, test } from 'vitest';
 import type { Host } from './lab/host.js';
 import type { Lab } from './lab/lab.js';
-import { thoroughStory } from './lab/story.js';
+import { story } from './lab/story.js';
 import { Adoption } from './layouts/adoption.js';
 import { withoutAgent } from './layouts/agents.js';
 import { etcdctl, mustEtcdctl } from './layouts/layout.js';
 import { pigsty } from './layouts/pigsty.js';
 import * as scenario from './layouts/scenario.js';
 
-await thoroughStory(withoutAgent, adoptPigsty);
+await story(withoutAgent, adoptPigsty);
 
 function adoptPigsty(lab: Lab): void {
   const [first, , third] = lab.hosts as [Host, Host, Host];

@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
-import { thoroughTest } from '../support/thorough.js';
 import type { Host } from './lab/host.js';
 import type { Lab } from './lab/lab.js';
 import { patient } from './lab/packages.js';
@@ -78,7 +77,7 @@ function adoptRunbook(lab: Lab): void {
     await scenario.deleteCaKeys(adoption, '/etc/etcd/etcd-root-ca-key.pem', ['v2Api']);
   });
 
-  thoroughTest('etcd is upgraded from the distribution to a release archive', async () => {
+  test('etcd is upgraded from the distribution to a release archive', async () => {
     const { file, sha256 } = etcdArchive(adoption.operator.dir, '3.4.23');
     await adoption.apply((topology) =>
       topology.setIn(['etcd', 'install'], { from: 'file', file: basename(file), sha256 }),

@@ -34,8 +34,7 @@ await story(
     host.write('/etc/systemd/journald.conf.d/lab.conf', '[Journal]\nStorage=persistent\n');
   },
   tell,
-  // systemd.test.ts has the start conditions of the other release.
-  { equip: () => fromPackage, release: 'trixie' },
+  { equip: () => fromPackage },
 );
 
 function tell(lab: Lab): void {

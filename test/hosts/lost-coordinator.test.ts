@@ -3,7 +3,6 @@ import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
-import { thorough } from '../support/thorough.js';
 import { until } from './lab/commands.js';
 import type { Host } from './lab/host.js';
 import type { Lab } from './lab/lab.js';
@@ -20,8 +19,7 @@ interface Status {
 const section = readFileSync(join(checkout, 'docs/recovery.md'), 'utf8').split('### Without an export')[1]!;
 const documented = [...section.matchAll(/^ {4}(\S.*)$/gm)].map(([, line]) => line!);
 
-if (thorough) await story(() => {}, adoptAgain, { equip: () => ({ layers: [], checkout: 'no' }) });
-else test.skip('a lost coordinator on booted hosts runs in test:thorough', () => {});
+await story(() => {}, adoptAgain, { equip: () => ({ layers: [], checkout: 'no' }) });
 
 function adoptAgain(lab: Lab): void {
   const [first, second] = lab.hosts as [Host, Host, Host];

@@ -2,7 +2,6 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { thorough } from '../support/thorough.js';
 import { Application } from './lab/application.js';
 import { must, until } from './lab/commands.js';
 import { fromPackage, type Host } from './lab/host.js';
@@ -120,7 +119,7 @@ function tell(lab: Lab): void {
     expect(plan.match(/\S+(?= is connected to)/g)).toEqual(['192.168.124.2']);
   });
 
-  test.runIf(thorough)('a DNS outage or a changed record causes no restart and no repair', async () => {
+  test('a DNS outage or a changed record causes no restart and no repair', async () => {
     const [ids, pids, sinceMs] = [await whole(lab), await Promise.all(lab.hosts.map(etcdPid)), Date.now()];
     // A restarted agent has no open connection to its etcd. With the changed record, it still reaches the other members.
     setHostRecords(first, {});

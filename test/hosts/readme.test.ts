@@ -5,7 +5,6 @@
 import { copyFileSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { thorough, thoroughTest } from '../support/thorough.js';
 import type { Host } from './lab/host.js';
 import type { Lab } from './lab/lab.js';
 import { newerAgentPackage } from './lab/packages.js';
@@ -126,7 +125,7 @@ function tell(lab: Lab): void {
     expect(await converged('')).toEqual([false]);
   });
 
-  thoroughTest('a newer package upgrades the agents while etcd keeps running', async () => {
+  test('a newer package upgrades the agents while etcd keeps running', async () => {
     const { deb } = await newerAgentPackage();
     copyFileSync(deb, first.path(join('/var/tmp', basename(deb))));
     const pids = () =>
@@ -148,20 +147,17 @@ function tell(lab: Lab): void {
     );
   });
 
-  test.runIf(thorough)(
-    'certificates that live a few minutes are renewed by the timer alone, and every client comes in',
-    async () => {
-      const often = '[Timer]\nOnCalendar=\nOnCalendar=*:*:0/10\nRandomizedDelaySec=0\nAccuracySec=1s\n';
-      first.write('/etc/systemd/system/etcd-coordinator-certs.timer.d/often.conf', often);
-      first.write('/root/renewals.sh', renewals);
-      const { code, stdout, stderr } = await first.runWith(
-        { timeoutMs: blockMsMax },
-        'bash',
-        '/root/renewals.sh',
-      );
-      expect(code, stdout + stderr).toBe(0);
-    },
-  );
+  test('certificates that live a few minutes are renewed by the timer alone, and every client comes in', async () => {
+    const often = '[Timer]\nOnCalendar=\nOnCalendar=*:*:0/10\nRandomizedDelaySec=0\nAccuracySec=1s\n';
+    first.write('/etc/systemd/system/etcd-coordinator-certs.timer.d/often.conf', often);
+    first.write('/root/renewals.sh', renewals);
+    const { code, stdout, stderr } = await first.runWith(
+      { timeoutMs: blockMsMax },
+      'bash',
+      '/root/renewals.sh',
+    );
+    expect(code, stdout + stderr).toBe(0);
+  });
 
   test('the commands of docs/upgrade.md that remove everything leave nothing on a host', async () => {
     const page = readFileSync(join(checkout, 'docs', 'upgrade.md'), 'utf8');

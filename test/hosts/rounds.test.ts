@@ -4,7 +4,6 @@
  */
 import { afterAll, afterEach, test } from 'vitest';
 import { scenarios } from '../scenarios/index.js';
-import { thorough } from '../support/thorough.js';
 import { HostsWorld, impatient, told } from '../worlds/hosts/hosts-world.js';
 import { drawRounds } from '../worlds/hosts/rounds.js';
 import { runScenario } from '../worlds/hosts/run-scenario.js';
@@ -16,7 +15,7 @@ import { fiveHostNames } from './lab/places.js';
 import { story } from './lab/story.js';
 
 const seed = process.env.ETCD_AGENT_TEST_SEED ?? '1';
-const count = Number(process.env.ETCD_AGENT_TEST_ROUNDS ?? (thorough ? '20' : '10'));
+const count = Number(process.env.ETCD_AGENT_TEST_ROUNDS ?? '10');
 const roundMsMax = 180_000;
 
 await story(() => {}, tell, { names: fiveHostNames, equip: () => fromPackage });

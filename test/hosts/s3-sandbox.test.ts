@@ -12,10 +12,10 @@ import { enrol, listening } from './lab/operator.js';
 import { checkout, runDir } from './lab/places.js';
 import { relayIntoLab } from './lab/relay.js';
 import { property } from './lab/services.js';
-import { thoroughStory } from './lab/story.js';
+import { story } from './lab/story.js';
 
 if (s3Missing) test.skip(s3NotRun('uploads from a systemd host'), () => {});
-else await thoroughStory(installEtcdctl, uploadFromSandbox, { names: ['etcd0'], equip: () => fromPackage });
+else await story(installEtcdctl, uploadFromSandbox, { names: ['etcd0'], equip: () => fromPackage });
 
 /** A test restore needs etcdctl, which Debian's etcd-server package does not include. */
 function installEtcdctl(host: Host): void {

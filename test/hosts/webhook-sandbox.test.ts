@@ -12,11 +12,11 @@ import { enrol, listening } from './lab/operator.js';
 import { runDir, subnet } from './lab/places.js';
 import { relayIntoLab } from './lab/relay.js';
 import { property } from './lab/services.js';
-import { thoroughStory } from './lab/story.js';
+import { story } from './lab/story.js';
 
 const secret = 'Zq7confidential';
 
-await thoroughStory(() => {}, postFromSandbox, { names: ['etcd0'], equip: () => fromPackage });
+await story(() => {}, postFromSandbox, { names: ['etcd0'], equip: () => fromPackage });
 
 function postFromSandbox(lab: Lab): void {
   test('the webhook worker runs in the sandbox and does not block a restart', async ({ onTestFinished }) => {

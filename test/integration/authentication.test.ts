@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { pasteNext } from '../support/advice.js';
-import { askedOr, expectEnd, type TestCluster, testCluster } from '../support/index.js';
+import { expectEnd, rotatingEtcd, type TestCluster, testCluster } from '../support/index.js';
 
 let cluster: TestCluster;
 const run = (...args: string[]) => cluster.coordinator(args);
@@ -11,7 +11,7 @@ const path = (name: string) => join(cluster.dir, name);
 const restore = (target: string) => run('restore', target, '--yes', '--confirm', cluster.name);
 
 beforeAll(async () => {
-  cluster = await testCluster({ nodes: 1, version: askedOr('3.5.30') });
+  cluster = await testCluster({ nodes: 1, version: rotatingEtcd('3.5.30') });
   await cluster.prepare();
   expectEnd(await cluster.bootstrap(), 0);
   expectEnd(await run('snapshot', 'save', path('disabled.db')), 0);

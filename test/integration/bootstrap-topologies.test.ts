@@ -11,7 +11,6 @@ import {
   type TestNode,
   testCluster,
 } from '../support/index.js';
-import { thoroughTest } from '../support/thorough.js';
 
 let cluster: TestCluster;
 afterEach(() => cluster.close());
@@ -53,7 +52,7 @@ test('a single node with RSA 2048 keys becomes a healthy cluster of one, is good
   });
 });
 
-thoroughTest('five nodes become one healthy cluster that tolerates two failures', async () => {
+test('five nodes become one healthy cluster that tolerates two failures', async () => {
   cluster = await testCluster({ nodes: 5 });
   await cluster.prepare();
   await expectWhole(cluster, await cluster.bootstrap());

@@ -1,7 +1,6 @@
 /** Fixed seeds of the certificate modes of the careless operator test. */
 import { afterAll, expect, test } from 'vitest';
-import { askedOr } from '../support/index.js';
-import { sampled, thorough } from '../support/thorough.js';
+import { rotatingEtcd } from '../support/index.js';
 import { HierarchyRunner } from '../worlds/careless/certificates/run-hierarchies.js';
 import { runSeed, versionOfSeed } from '../worlds/careless/run-seed.js';
 
@@ -9,20 +8,17 @@ const runner = new HierarchyRunner();
 afterAll(() => runner.close());
 
 // Three ordinary hierarchies, a serverAuth-only root and a SHA-1 signature.
-test.each(sampled([3, 12, 15, 34, 85], 4))(
-  'CA hierarchy %i works for all clients or is refused',
-  async (seed) => {
-    const { failure } = await runner.run(seed, askedOr(versionOfSeed(2)));
-    if (failure !== undefined) expect.fail(failure);
-  },
-);
+test.each([3, 12, 15, 34, 85])('CA hierarchy %i works for all clients or is refused', async (seed) => {
+  const { failure } = await runner.run(seed, rotatingEtcd(versionOfSeed(2)));
+  if (failure !== undefined) expect.fail(failure);
+});
 
-test.runIf(thorough)('random certificate commands lock no client out', { timeout: 900_000 }, async () => {
+test('random certificate commands lock no client out', { timeout: 900_000 }, async () => {
   const { failure } = await runSeed({
     mode: 'certificates',
     seed: 1,
     commands: 4,
-    version: askedOr(versionOfSeed(1)),
+    version: rotatingEtcd(versionOfSeed(1)),
   });
   if (failure !== undefined) expect.fail(failure);
 });

@@ -1,13 +1,14 @@
 /** Fixed seeds of the careless operator test. `npm run test:careless` runs any others. */
+
 import { expect, test } from 'vitest';
-import { askedOr } from '../support/index.js';
-import { sampled } from '../support/thorough.js';
+import { requestedOr } from '../support/index.js';
+import { rotatingSample } from '../support/rotation.js';
 import { runSeed, versionOfSeed } from '../worlds/careless/run-seed.js';
 
-const seeds = sampled([1, 2, 3, 4], 4).map((seed) => ({
+const seeds = rotatingSample([1, 2, 3, 4], 2).map((seed) => ({
   seed,
   commands: 6,
-  version: askedOr(versionOfSeed(seed)),
+  version: requestedOr(versionOfSeed(seed)),
 }));
 
 test.each(seeds)(

@@ -3,8 +3,7 @@ import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
 import { describe, expect, type TestContext, test } from 'vitest';
-import { askedOr, describeOutcome, expectEnd, runProgram, sleep, waitFor } from '../support/index.js';
-import { thoroughTest } from '../support/thorough.js';
+import { describeOutcome, expectEnd, rotatingEtcd, runProgram, sleep, waitFor } from '../support/index.js';
 import { expectOnlyDelays } from '../worlds/loopback/availability.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { knock } from '../worlds/loopback/knockers.js';
@@ -24,7 +23,7 @@ async function worldOf(
 ): Promise<HealingWorld> {
   const pki = `pki: { key: { algo: ecdsa, size: 256 }${expiry === undefined ? '' : `, expiry: ${expiry}, caExpiry: ${caExpiry}`} }`;
   const world = await HealingWorld.start({
-    version: askedOr('3.5.30'),
+    version: rotatingEtcd('3.5.30'),
     arrange: (cluster) =>
       cluster.writeTopology(readFileSync(cluster.topologyFile, 'utf8').replace(/^pki: .*$/m, pki)),
   });
@@ -86,43 +85,35 @@ describe('certificates', () => {
     expect(JSON.parse(status.stdout).rewrittenFiles).toEqual([]);
   });
 
-  thoroughTest(
-    'that live a few minutes are renewed again and again, without a failed connection',
-    async (context) => {
-      const world = await worldOf(context, '8m');
-      const { topologyFile } = world.cluster;
-      const stop = await knock(world.cluster, 3);
-      const seen = new Set(serials(world));
-      for (let round = 0; seen.size < 4 * 6; round += 1) {
-        expect(round).toBeLessThan(60);
-        // By itself, and by what is run anyway.
-        await world.cluster.must(
-          round % 2 === 0 ? ['certs', 'renew', '--due'] : ['apply', '-f', topologyFile],
-        );
-        for (const serial of serials(world)) seen.add(serial);
-        await sleep(2_000);
-      }
-      expect((await stop()).failures).toEqual([]);
-    },
-  );
+  test('that live a few minutes are renewed again and again, without a failed connection', async (context) => {
+    const world = await worldOf(context, '8m');
+    const { topologyFile } = world.cluster;
+    const stop = await knock(world.cluster, 3);
+    const seen = new Set(serials(world));
+    for (let round = 0; seen.size < 4 * 6; round += 1) {
+      expect(round).toBeLessThan(60);
+      // By itself, and by what is run anyway.
+      await world.cluster.must(round % 2 === 0 ? ['certs', 'renew', '--due'] : ['apply', '-f', topologyFile]);
+      for (const serial of serials(world)) seen.add(serial);
+      await sleep(2_000);
+    }
+    expect((await stop()).failures).toEqual([]);
+  });
 
-  thoroughTest(
-    'whose CA was renewed in time, and no member restarted: the next renewal restarts them',
-    async (context) => {
-      const world = await worldOf(context, '6m45s', '6m45s');
-      const { cluster } = world;
-      extendLifetimes(world);
-      await cluster.must(['certs', 'renew']);
-      await waitFor(
-        'the end of the CAs that members know',
-        async () => (await check(world, 7).catch(() => [])).some(({ name }) => name === 'etcd CA in use'),
-        180_000,
-        1_000,
-      );
-      await comesBack(world);
-      expect((await check(world)).map(({ standing }) => standing)).not.toContain('expired');
-    },
-  );
+  test('whose CA was renewed in time, and no member restarted: the next renewal restarts them', async (context) => {
+    const world = await worldOf(context, '6m45s', '6m45s');
+    const { cluster } = world;
+    extendLifetimes(world);
+    await cluster.must(['certs', 'renew']);
+    await waitFor(
+      'the end of the CAs that members know',
+      async () => (await check(world, 7).catch(() => [])).some(({ name }) => name === 'etcd CA in use'),
+      180_000,
+      1_000,
+    );
+    await comesBack(world);
+    expect((await check(world)).map(({ standing }) => standing)).not.toContain('expired');
+  });
 
   test('whose CA ends with them are renewed with it, and members know it after a restart', async (context) => {
     const world = await worldOf(context, '9m', '9m');

@@ -5,8 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { askedOr, expectEnd, runProgram, type TestNode, waitFor } from '../support/index.js';
-import { thorough } from '../support/thorough.js';
+import { expectEnd, rotatingEtcd, runProgram, type TestNode, waitFor } from '../support/index.js';
 import { powerOff, wipe } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
@@ -14,11 +13,9 @@ const aes128 = 'TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256';
 const aes256 = 'TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384';
 const ecdsa = 'TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256';
 const opensslNames = { [aes128]: 'ECDHE-RSA-AES128-GCM-SHA256', [aes256]: 'ECDHE-RSA-AES256-GCM-SHA384' };
-const versions = thorough
-  ? (['3.3.25', '3.4.23', '3.5.37', '3.6.18', '3.7.5'] as const)
-  : [askedOr('3.4.23')];
+const version = rotatingEtcd('3.4.23', '3.7.5', '3.3.25', '3.6.18');
 
-describe.each(versions)('etcd %s', (version) => {
+describe(`etcd ${version}`, () => {
   let world: HealingWorld;
   let plain: string;
   const topology = (settings: string) => plain.replace(/^etcd: .*$/m, `etcd: { ${settings} }`);
@@ -79,12 +76,11 @@ describe.each(versions)('etcd %s', (version) => {
   test('apply changes the suites without an outage', async () => {
     await world.roundWithoutOutage(async () => expectEnd(await apply(suites(aes128, aes256)), 0));
     expect(await negotiable()).toEqual([`${aes128},${aes256}`]);
-    if (!thorough) return;
     await world.roundWithoutOutage(async () => expectEnd(await apply(suites(ecdsa, aes256)), 0));
     expect(await negotiable()).toEqual([aes256]);
   });
 
-  test.runIf(thorough)('a repair, a snapshot and a restore keep the suites', async () => {
+  test('a repair, a snapshot and a restore keep the suites', async () => {
     const before = await negotiable();
     const [victim] = await world.followers();
     await world.round(() => wipe(victim!, 'killed'), { repaired: [victim!] });
@@ -126,7 +122,6 @@ describe.each(versions)('etcd %s', (version) => {
       async () => (await run('member', 'move-leader', second.name)).code === 0,
       120_000,
     );
-    if (!thorough) return;
     await powerOff(second);
     expectEnd(await run('member', 'move-leader', third.name), 4);
   });

@@ -4,11 +4,10 @@ import { request } from 'node:https';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
-  askedOr,
   type EtcdVersion,
-  etcdVersions,
   expectEnd,
   patientEtcdctl,
+  rotatingEtcd,
   runProgram,
   sleep,
   type TestCluster,
@@ -16,19 +15,14 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { thorough, thoroughTest } from '../support/thorough.js';
 
 type Variant = readonly [mode: 'require' | 'ignore', version: EtcdVersion];
 // etcd 3.5.30 denies even status and member list requests without a token.
-const usual: Variant = ['require', askedOr('3.5.30')];
-const more: readonly Variant[] = [
-  ['require', '3.3.25'],
-  ['ignore', '3.5.16'],
-  ['ignore', '3.6.18'],
-  ['require', '3.7.5'],
+const variants: readonly Variant[] = [
+  ['require', rotatingEtcd('3.5.30', '3.7.5', '3.3.25')],
+  ['ignore', rotatingEtcd('3.5.16', '3.6.18')],
 ];
 const healing = '{ watch: 500ms, evidence: 500ms, stopped: 3s, removed: 3s, replace: 3s, hold: 0s }';
-const variants = [usual, ...more.filter(([, version]) => thorough && etcdVersions.includes(version))];
 
 describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) => {
   let cluster: TestCluster;
@@ -162,7 +156,7 @@ describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) =
     expect((await asRoot('get', 'later')).stdout).toBe('');
   });
 
-  thoroughTest('maintenance commands work, and `state refresh` recovers the password', async () => {
+  test('maintenance commands work, and `state refresh` recovers the password', async () => {
     expectEnd(await run('defrag', '--yes', '--force'), 0);
     expect(await json('auth', 'status')).toMatchObject({ enabled: true });
     expectEnd(await run('certs', 'revoke', 'app', '--dry-run'), mode === 'ignore' ? 6 : 0);
@@ -173,20 +167,17 @@ describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) =
     rmSync(path('login'));
   });
 
-  thoroughTest(
-    '`recover` rebuilds the cluster from one survivor, although a login needs quorum',
-    async () => {
-      const lost = cluster.nodes.slice(1);
-      for (const node of lost) await node.endAgent();
-      for (const node of lost) await node.killEtcd();
-      for (const node of lost) rmSync(node.dataDir, { recursive: true });
-      await cluster.startAgents();
-      expect((await run('status')).code).toBe(4);
-      expectEnd(await run('recover', '--yes', '--confirm', cluster.name), 0);
-      await waitFor('a healthy cluster', isHealthy, 120_000, 1_000);
-      expect((await asRoot('get', 'repair/0')).stdout).toContain('repair/0');
-    },
-  );
+  test('`recover` rebuilds the cluster from one survivor, although a login needs quorum', async () => {
+    const lost = cluster.nodes.slice(1);
+    for (const node of lost) await node.endAgent();
+    for (const node of lost) await node.killEtcd();
+    for (const node of lost) rmSync(node.dataDir, { recursive: true });
+    await cluster.startAgents();
+    expect((await run('status')).code).toBe(4);
+    expectEnd(await run('recover', '--yes', '--confirm', cluster.name), 0);
+    await waitFor('a healthy cluster', isHealthy, 120_000, 1_000);
+    expect((await asRoot('get', 'repair/0')).stdout).toContain('repair/0');
+  });
 
   test('the password is stored only in private files', () => {
     const password = readFileSync(loginFile(), 'utf8').trim().split(':')[1]!;
@@ -214,7 +205,7 @@ describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) =
     expect(await items()).toEqual([]);
   });
 
-  thoroughTest('setting the key again creates a new user, which older data lacks', async () => {
+  test('setting the key again creates a new user, which older data lacks', async () => {
     setMode(mode);
     expectEnd(await run('apply', '-f', cluster.topologyFile, '--yes'), 0);
     expect((await json('auth', 'status')).users).toHaveLength(3);

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { createRequest, generateKey, readCertificate } from '@etcd-agent/pki';
 import { beforeAll, expect, test } from 'vitest';
 import {
-  askedOr,
   describeOutcome,
   expectEnd,
+  rotatingEtcd,
   runProgram,
   sleep,
   startProgram,
@@ -20,7 +20,7 @@ import { HealingWorld } from '../worlds/loopback/healing-world.js';
 let world: HealingWorld;
 
 beforeAll(async () => {
-  world = await HealingWorld.start({ version: askedOr('3.5.30') });
+  world = await HealingWorld.start({ version: rotatingEtcd('3.5.30') });
   return () => world.close();
 });
 

@@ -4,8 +4,7 @@ import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
 import { expect, onTestFinished, test } from 'vitest';
 import { pasteNext } from '../support/advice.js';
-import { askedOr, expectEnd, waitFor } from '../support/index.js';
-import { thorough } from '../support/thorough.js';
+import { expectEnd, rotatingEtcd, waitFor } from '../support/index.js';
 import { createHierarchy } from '../worlds/careless/certificates/hierarchy.js';
 import { type Ca, createSigner, openssl } from '../worlds/careless/certificates/openssl.js';
 import { Operator } from '../worlds/careless/certificates/operator.js';
@@ -15,7 +14,7 @@ const rotateCa = (...more: string[]) => ['certs', 'rotate-ca', '--yes', ...more]
 
 async function setUp() {
   const transcript: string[] = [];
-  const site = await Site.create(askedOr('3.5.30'), (line) => transcript.push(line));
+  const site = await Site.create(rotatingEtcd('3.5.30'), (line) => transcript.push(line));
   onTestFinished(({ task }) => {
     if (task.result?.state === 'fail') process.stderr.write(transcript.slice(-12).join('\n'));
     return site.close();
@@ -114,24 +113,21 @@ test('a rotation can be aborted at every stage, and a resumed one changes nothin
   await operator.expectHealthy();
 });
 
-test.runIf(thorough)(
-  '--stolen bars the previous clients and operator: under the same root, to a signer, and from a signer',
-  async () => {
-    const { operator, company } = await setUp();
-    const { clients } = operator;
-    const first = await company(2);
-    await operator.mustBootstrap(1, { etcdCa: first.setting });
-    for (const next of [await company(1, undefined, 0, first.root), await company(2, 'signer'), undefined]) {
-      await operator.must(operator.nameCas({ etcdCa: next?.setting }));
-      await clients.copyOperator();
-      clients.barred.push(...clients.valid.splice(0));
-      await operator.must(rotateCa('--stolen'));
-      await operator.issue('app');
-      await clients.expectBarred();
-    }
-    await operator.expectHealthy();
-  },
-);
+test('--stolen bars the previous clients and operator: under the same root, to a signer, and from a signer', async () => {
+  const { operator, company } = await setUp();
+  const { clients } = operator;
+  const first = await company(2);
+  await operator.mustBootstrap(1, { etcdCa: first.setting });
+  for (const next of [await company(1, undefined, 0, first.root), await company(2, 'signer'), undefined]) {
+    await operator.must(operator.nameCas({ etcdCa: next?.setting }));
+    await clients.copyOperator();
+    clients.barred.push(...clients.valid.splice(0));
+    await operator.must(rotateCa('--stolen'));
+    await operator.issue('app');
+    await clients.expectBarred();
+  }
+  await operator.expectHealthy();
+});
 
 test('a certificate that fails only on the real member is rolled back, and renewal replaces a revoked operator key', async () => {
   const { cluster, operator, company } = await setUp();

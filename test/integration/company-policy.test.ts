@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
 import { expect, test } from 'vitest';
-import { askedOr, clusterOf, expectEnd, runProgram } from '../support/index.js';
+import { clusterOf, expectEnd, rotatingEtcd, runProgram } from '../support/index.js';
 
 /** An Ed25519 root and a P-521 intermediate, in DER. */
 const createCa = `
@@ -17,7 +17,11 @@ openssl pkey -in ca.key -outform DER -out key.der
 `;
 
 test('server certificates without the default hosts serve etcdctl and the JSON gateway, under a CA in DER', async (context) => {
-  const cluster = await clusterOf(context, { version: askedOr('3.5.30'), nodes: 1, address: '127.0.0.2' });
+  const cluster = await clusterOf(context, {
+    version: rotatingEtcd('3.5.30'),
+    nodes: 1,
+    address: '127.0.0.2',
+  });
   const node = cluster.node('etcd0');
   const file = (name: string) => join(cluster.dir, name);
   const writePki = (more: string) =>
@@ -46,7 +50,7 @@ test('server certificates without the default hosts serve etcdctl and the JSON g
   await cluster.must(['restart', 'etcd0', '--yes']);
 
   await cluster.must(['certs', 'client', 'app', '--out', file('app')]);
-  const api = askedOr('3.5.30').startsWith('3.3.') ? 'v3beta' : 'v3';
+  const api = rotatingEtcd('3.5.30').startsWith('3.3.') ? 'v3beta' : 'v3';
   const put = () =>
     runProgram('curl', [
       ...['-fsS', '--noproxy', '*', '--cacert', file('root.pem')],

@@ -17,7 +17,6 @@ import {
   testCluster,
 } from '../support/index.js';
 import { mockSsh } from '../support/mock-ssh.js';
-import { thorough, thoroughTest } from '../support/thorough.js';
 import { powerOff } from '../worlds/loopback/faults.js';
 
 interface Converge {
@@ -37,7 +36,7 @@ beforeAll(async () => {
   env = mockSsh(cluster);
   fullText = readFileSync(cluster.topologyFile, 'utf8');
   for (const node of cluster.nodes) node.configure({ etcdBinary: 'auto' });
-  for (const version of ['3.5.16', '3.5.30', ...(thorough ? ['3.3.25' as const] : [])] as const) {
+  for (const version of ['3.5.16', '3.5.30', '3.3.25'] as const) {
     const { file, sha256 } = etcdArchive(cluster.dir, version);
     installs.set(version, `install: { from: file, file: "${file}", sha256: "${sha256}" },`);
   }
@@ -119,12 +118,7 @@ test('creates no state directory after a refusal, in a dry run or without confir
 });
 
 test('creates a cluster despite being killed in each stage, and a second run changes nothing', async () => {
-  await killAt([
-    'Create the CAs',
-    'Install etcd-agent',
-    ...(thorough ? ['Install etcd on', 'Configure '] : []),
-    'Start etcd',
-  ]);
+  await killAt(['Create the CAs', 'Install etcd-agent', 'Install etcd on', 'Configure ', 'Start etcd']);
   expect(documentOf(await converge('--yes'))).toMatchObject({ outcome: 'done', changed: true });
   await expectConverged('3.5.16');
   expectEnd(await cluster.etcdctl(['put', 'key', 'value'], [cluster.node('etcd0')]), 0);
@@ -144,7 +138,7 @@ test('does not change a setting if a new node could not be added afterward', asy
   await cluster.node('etcd1').startAgent();
 });
 
-thoroughTest('does not change a setting if the upgrade would be refused afterward', async () => {
+test('does not change a setting if the upgrade would be refused afterward', async () => {
   const before = fingerprint(cluster.stateDir);
   edit([0, 1], '3.3.25', 'snapshotCount: 5000,');
   expectEnd(await converge('--yes'), 6, 'downgrade');
@@ -163,11 +157,7 @@ test('changes a setting, upgrades etcd and adds a node under one plan, despite b
   expect(stagesOf(planned)).toEqual(['apply', 'upgrade', 'add-nodes', 'install', 'bootstrap']);
   expect(files()).toEqual(before);
 
-  await killAt([
-    'Stage 2 of 5',
-    ...(thorough ? ['Restart etcd0', 'Install etcd-agent'] : []),
-    'Wait until all members',
-  ]);
+  await killAt(['Stage 2 of 5', 'Restart etcd0', 'Install etcd-agent', 'Wait until all members']);
   expect(documentOf(await converge('--yes')).changed).toBe(true);
   await expectConverged('3.5.30');
   expect(files()).not.toEqual(before);
@@ -199,7 +189,6 @@ test('reports the completed stages after a failure, and prints a command that re
   expect(failed.stderr).not.toContain('nothing was changed');
   const resume = /^to resume: .* (apply .*)$/m.exec(failed.stderr)![1]!.split(' ');
   expect(resume).toEqual(expect.arrayContaining(['--converge', '--yes', 'etcd2=etcd2']));
-  if (!thorough) return;
   await added.endAgent();
   added.configure({ etcdBinary: 'auto' });
   await added.startAgent();
@@ -207,7 +196,7 @@ test('reports the completed stages after a failure, and prints a command that re
   await expectConverged('3.5.30');
 });
 
-thoroughTest('replaces a healthy node and changes a setting in one run', async () => {
+test('replaces a healthy node and changes a setting in one run', async () => {
   edit([0, 2, 3], '3.5.30', 'snapshotCount: 6000,');
   await cluster.node('etcd3').startAgent();
   expectEnd(await converge('--yes'), 6, '--remove etcd1');
@@ -216,7 +205,7 @@ thoroughTest('replaces a healthy node and changes a setting in one run', async (
   await expectConverged('3.5.30', '--remove', 'etcd1');
 });
 
-thoroughTest('replaces a lost node, changes a setting and changes the version in one run', async () => {
+test('replaces a lost node, changes a setting and changes the version in one run', async () => {
   await powerOff(cluster.node('etcd0'));
   expect(documentOf(await converge(), 3).changed).toBe(false);
   edit([2, 3, 4], '3.5.16', 'snapshotCount: 7000,');
@@ -226,32 +215,26 @@ thoroughTest('replaces a lost node, changes a setting and changes the version in
   expect((await cluster.etcdctl(['get', 'key'], [cluster.node('etcd4')])).stdout).toBe('key\nvalue\n');
 });
 
-thoroughTest(
-  'works without ssh for manually enrolled hosts, and upgrades to an installed package first',
-  async (context) => {
-    const manual = await clusterOf(context, { nodes: 1, version: '3.4.23' });
-    const [node] = manual.nodes as [TestNode];
-    const text = readFileSync(manual.topologyFile, 'utf8').replace(
-      'etcd: {',
-      'etcd: { install: { from: package },',
-    );
-    manual.writeTopology(text);
-    await manual.prepare();
-    const options = { env: mockSsh(manual), cwd: manual.dir };
-    writeFileSync(
-      join(manual.dir, 'mock-bin', 'ssh'),
-      '#!/bin/sh\necho "Connection refused" >&2\nexit 255\n',
-    );
-    const args = ['apply', '-f', manual.topologyFile, '--converge', '--yes', '-o', 'json'];
-    const stages = async () => stagesOf(documentOf(await manual.coordinator(args, options)));
-    expect(await stages()).toEqual(['bootstrap']);
+test('works without ssh for manually enrolled hosts, and upgrades to an installed package first', async (context) => {
+  const manual = await clusterOf(context, { nodes: 1, version: '3.4.23' });
+  const [node] = manual.nodes as [TestNode];
+  const text = readFileSync(manual.topologyFile, 'utf8').replace(
+    'etcd: {',
+    'etcd: { install: { from: package },',
+  );
+  manual.writeTopology(text);
+  await manual.prepare();
+  const options = { env: mockSsh(manual), cwd: manual.dir };
+  writeFileSync(join(manual.dir, 'mock-bin', 'ssh'), '#!/bin/sh\necho "Connection refused" >&2\nexit 255\n');
+  const args = ['apply', '-f', manual.topologyFile, '--converge', '--yes', '-o', 'json'];
+  const stages = async () => stagesOf(documentOf(await manual.coordinator(args, options)));
+  expect(await stages()).toEqual(['bootstrap']);
 
-    await node.endAgent();
-    node.configure({ etcdBinary: etcdBinaries('3.5.30').etcd });
-    await node.startAgent();
-    manual.writeTopology(text.replace('etcd: {', 'etcd: { snapshotCount: 5000,'));
-    expect(await stages()).toEqual(['upgrade', 'apply']);
-    expect(await stages()).toEqual([]);
-    expect((await manual.must(['status'])).stdout).toContain('3.5.30');
-  },
-);
+  await node.endAgent();
+  node.configure({ etcdBinary: etcdBinaries('3.5.30').etcd });
+  await node.startAgent();
+  manual.writeTopology(text.replace('etcd: {', 'etcd: { snapshotCount: 5000,'));
+  expect(await stages()).toEqual(['upgrade', 'apply']);
+  expect(await stages()).toEqual([]);
+  expect((await manual.must(['status'])).stdout).toContain('3.5.30');
+});

@@ -6,26 +6,20 @@ import { join } from 'node:path';
 import { connectKeys, type KeyClient, prefixRange } from '@etcd-agent/etcd';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
-  askedOr,
   type EtcdVersion,
-  etcdVersions,
   expectEnd,
   programs,
+  rotatingEtcd,
   type TestCluster,
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { thorough, thoroughTest } from '../support/thorough.js';
 import { etcdCredentials, raiseAlarm } from '../worlds/loopback/etcd-access.js';
 
 type Variant = readonly [mode: 'require' | 'identify', version: EtcdVersion];
-const more: readonly Variant[] = [
-  ['identify', '3.3.25'],
-  ['identify', '3.7.5'],
-];
 const variants: readonly Variant[] = [
-  ['require', askedOr('3.5.30')],
-  ...more.filter(([, version]) => thorough && etcdVersions.includes(version)),
+  ['require', rotatingEtcd('3.5.30')],
+  ['identify', rotatingEtcd('3.3.25', '3.7.5')],
 ];
 const bytes = (text: string) => Buffer.from(text, 'latin1');
 const numbered = (prefix: string, count: number, value: string) =>
@@ -199,7 +193,7 @@ describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) =
       expect(await contents(key)).toEqual({ [key]: value });
   });
 
-  thoroughTest('an interrupted restore is completed by a rerun', async () => {
+  test('an interrupted restore is completed by a rerun', async () => {
     const many = numbered('/many/', 1_000, 'value');
     await create(many);
     const source = ['/many/', '--revision', await currentRevision(), '--yes'];
@@ -214,7 +208,7 @@ describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) =
     expect(await contents('/many/')).toEqual(many);
   });
 
-  thoroughTest('a NOSPACE alarm stops the restore, which succeeds once the alarm is disarmed', async () => {
+  test('a NOSPACE alarm stops the restore, which succeeds once the alarm is disarmed', async () => {
     const source = ['/app/large/', '--revision', revision, '--yes'];
     await remove('/app/large/');
     await raiseAlarm(cluster, cluster.nodes[0]!, 'NOSPACE', cluster.record()!.members[0]!.memberId);

@@ -1,5 +1,5 @@
 /** What operators do to keys and to room. */
-import { askedOr } from '../support/index.js';
+import { rotatingEtcd } from '../support/index.js';
 import { dataRoomRows } from '../worlds/loopback/data-room-rows.js';
 
-dataRoomRows(askedOr('3.4.23'));
+dataRoomRows(rotatingEtcd('3.4.23'));

@@ -1,7 +1,7 @@
 /** A running cluster gets and loses nodes by its topology, while a client writes. */
 import { readFileSync, renameSync } from 'node:fs';
 import { beforeAll, expect, test } from 'vitest';
-import { askedOr, describeOutcome, expectEnd, sleep, type TestNode, waitFor } from '../support/index.js';
+import { describeOutcome, expectEnd, rotatingEtcd, sleep, type TestNode, waitFor } from '../support/index.js';
 import { wipe } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
@@ -10,7 +10,7 @@ let all: string;
 
 beforeAll(async () => {
   world = await HealingWorld.start({
-    version: askedOr('3.5.30'),
+    version: rotatingEtcd('3.5.30'),
     nodes: 10,
     begin: 1,
     arrange: ({ topologyFile }) => {

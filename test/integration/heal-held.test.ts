@@ -6,8 +6,7 @@ import { join } from 'node:path';
 import type { RewrittenFile } from '@etcd-agent/protocol';
 import { beforeAll, expect, test } from 'vitest';
 import { runAnsible } from '../support/ansible.js';
-import { askedOr, sleep, type TestNode, waitFor } from '../support/index.js';
-import { thoroughTest } from '../support/thorough.js';
+import { rotatingEtcd, sleep, type TestNode, waitFor } from '../support/index.js';
 import { eventLines, newestEvent } from '../worlds/loopback/agent-record.js';
 import { wipe } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
@@ -18,7 +17,7 @@ let world: HealingWorld;
 const quietMs = 5_000;
 
 beforeAll(async () => {
-  world = await HealingWorld.start({ version: askedOr('3.3.25'), healing: { hold: '10m' } });
+  world = await HealingWorld.start({ version: rotatingEtcd('3.3.25'), healing: { hold: '10m' } });
   return () => world.close();
 });
 
@@ -114,7 +113,7 @@ test('status reports a rewritten etcd.conf during a pause, and a restart once et
   await cluster.must(['heal', 'resume']);
 });
 
-thoroughTest('Ansible rewrites etcd.conf twice, and the agent reports and reverts both changes', async () => {
+test('Ansible rewrites etcd.conf twice, and the agent reports and reverts both changes', async () => {
   const reported = await rewrittenFiles();
   const node = world.nodes.find(({ name }) => !reported.some((row) => row.node === name))!;
   const path = join(node.confDir, 'etcd.conf');

@@ -1,5 +1,5 @@
 /** Repairs that are interrupted: agent, etcd, or both killed at every stage. */
-import { askedOr } from '../support/index.js';
+import { rotatingEtcd } from '../support/index.js';
 import { tellInterruptedRows } from '../worlds/loopback/interrupted-rows.js';
 
-tellInterruptedRows(askedOr('3.5.30'));
+tellInterruptedRows(rotatingEtcd('3.5.30'));

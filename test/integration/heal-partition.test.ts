@@ -1,7 +1,6 @@
 /** Nodes that cannot reach each other: the minority does nothing, nobody is replaced for being silent, nothing is lost. */
 import { beforeAll, expect, test } from 'vitest';
-import { askedOr, sleep, waitFor } from '../support/index.js';
-import { thoroughTest } from '../support/thorough.js';
+import { rotatingEtcd, sleep, waitFor } from '../support/index.js';
 import { eventLines, newestEvent, repairsOf } from '../worlds/loopback/agent-record.js';
 import { wipe } from '../worlds/loopback/faults.js';
 import type { HealingWorld } from '../worlds/loopback/healing-world.js';
@@ -14,7 +13,7 @@ let world: HealingWorld;
 const cutMs = 6_000;
 
 beforeAll(async () => {
-  partitions = await Partitions.start({ version: askedOr('3.3.25') });
+  partitions = await Partitions.start({ version: rotatingEtcd('3.3.25') });
   world = partitions.world;
   return () => partitions.close();
 });
@@ -41,21 +40,18 @@ test('a leader that is cut off: neither side does anything, the others go on, an
   expect(acted).toEqual([]);
 });
 
-thoroughTest(
-  'a member that is not heard and hears is not replaced, and is well when the network is',
-  async () => {
-    const [node] = await world.followers();
-    const others = world.nodes.filter((each) => each !== node);
-    const id = await world.memberId(node!);
-    await world.round(async () => {
-      partitions.cut([node!], others);
-      await sleep(cutMs);
-      partitions.mend();
-    });
-    expect(await world.memberId(node!)).toBe(id);
-    expect(world.nodes.flatMap((each) => repairsOf(each))).toEqual([]);
-  },
-);
+test('a member that is not heard and hears is not replaced, and is well when the network is', async () => {
+  const [node] = await world.followers();
+  const others = world.nodes.filter((each) => each !== node);
+  const id = await world.memberId(node!);
+  await world.round(async () => {
+    partitions.cut([node!], others);
+    await sleep(cutMs);
+    partitions.mend();
+  });
+  expect(await world.memberId(node!)).toBe(id);
+  expect(world.nodes.flatMap((each) => repairsOf(each))).toEqual([]);
+});
 
 test('cut off and wiped, it waits and says why; reached again, it joins again', async () => {
   const [node] = await world.followers();

@@ -1,5 +1,5 @@
 /** Processes that end, hang or have lost their files, and what is left alone. */
-import { askedOr } from '../support/index.js';
+import { rotatingEtcd } from '../support/index.js';
 import { tellProcessRows } from '../worlds/loopback/process-rows.js';
 
-tellProcessRows(askedOr('3.7.5'));
+tellProcessRows(rotatingEtcd('3.7.5'));

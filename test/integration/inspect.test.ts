@@ -8,7 +8,6 @@ import { acceptsConnections } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import {
-  askedOr,
   clusterOf,
   describeOutcome,
   etcdVersions,
@@ -16,14 +15,13 @@ import {
   freePorts,
   patientEtcdctl,
   programs,
+  rotatingEtcd,
   runProgram,
   type TestCluster,
   type TestNode,
-  usualVersion,
   waitFor,
 } from '../support/index.js';
 import { writeRunbookCertificates } from '../support/runbook-certificates.js';
-import { thorough } from '../support/thorough.js';
 
 interface Report {
   readonly members: readonly {
@@ -116,7 +114,7 @@ function startHost(cluster: TestCluster, node: TestNode, plaintextPort: number):
 test("the runbook's layout is audited as a client and through agents, and nothing changes", async (context) => {
   const canIsolate = spawnSync('unshare', [...ownProcesses, 'true']).status === 0;
   context.skip(!canIsolate && process.env.CI === undefined, 'PID namespaces are not available');
-  const cluster = await clusterOf(context, { version: askedOr('3.4.23') });
+  const cluster = await clusterOf(context, { version: rotatingEtcd('3.4.23') });
   const { nodes, topologyFile } = cluster;
   const [etcd0, etcd1] = nodes as [TestNode, TestNode];
   await runbookCertificates(cluster);
@@ -210,7 +208,7 @@ test("the runbook's layout is audited as a client and through agents, and nothin
   expect(after.index - before.index).toBeLessThanOrEqual(after.term - before.term);
 });
 
-test.for(thorough ? etcdVersions : [...new Set([askedOr('3.3.25'), usualVersion])])(
+test.for(etcdVersions)(
   'etcd %s over http: another cluster, v2 keys, an alarm and a password',
   async (version, context) => {
     const cluster = await clusterOf(context, { version, nodes: 2 });
@@ -275,18 +273,16 @@ test.for(thorough ? etcdVersions : [...new Set([askedOr('3.3.25'), usualVersion]
     });
     expect(wrong.code).toBe(7);
     expect(loggedIn.stdout + loggedIn.stderr + wrong.stderr).not.toContain('hunter');
-    if (thorough) {
-      // A second voter that never starts takes away the quorum.
-      const added = `--peer-urls=http://127.0.0.1:${cluster.nodes[1]!.ports.agent}`;
-      await etcdctl(cluster, env, '--user=root:hunter2', 'member', 'add', 'absent', added);
-      const hasLeader = async () =>
-        /^etcd_server_has_leader 1$/m.test(await (await fetch(`${url}/metrics`)).text());
-      await waitFor('the loss of the leader', async () => !(await hasLeader()), 60_000);
-      const stuck = await cluster.coordinator(['adopt', 'inspect', '--timeout=3s'], {
-        env: { ...env, ETCDCTL_USER: 'root:hunter2' },
-      });
-      expect(stuck.code, stuck.stderr).toBe(4);
-    }
+    // A second voter that never starts takes away the quorum.
+    const added = `--peer-urls=http://127.0.0.1:${cluster.nodes[1]!.ports.agent}`;
+    await etcdctl(cluster, env, '--user=root:hunter2', 'member', 'add', 'absent', added);
+    const hasLeader = async () =>
+      /^etcd_server_has_leader 1$/m.test(await (await fetch(`${url}/metrics`)).text());
+    await waitFor('the loss of the leader', async () => !(await hasLeader()), 60_000);
+    const stuck = await cluster.coordinator(['adopt', 'inspect', '--timeout=3s'], {
+      env: { ...env, ETCDCTL_USER: 'root:hunter2' },
+    });
+    expect(stuck.code, stuck.stderr).toBe(4);
     expect(
       (
         await cluster.coordinator([

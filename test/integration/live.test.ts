@@ -14,7 +14,6 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { thoroughTest } from '../support/thorough.js';
 
 const waitMs = 90_000;
 let cluster: TestCluster;
@@ -88,7 +87,7 @@ test('ui listens on loopback and refuses requests without its token, from other 
   expectEnd(await ui.ended, 0);
 });
 
-thoroughTest('the page and a pipe follow a failed agent and a missing state directory', async () => {
+test('the page and a pipe follow a failed agent and a missing state directory', async () => {
   await cluster.giveTokens();
   await cluster.startAgents();
   expectEnd(await cluster.bootstrap(), 0);

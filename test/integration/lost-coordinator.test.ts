@@ -3,8 +3,14 @@ import { copyFileSync, readdirSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { connectEtcd, type EtcdError } from '@etcd-agent/etcd';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { askedOr, expectEnd, mountSmall, type SmallDisk, type TestNode, waitFor } from '../support/index.js';
-import { thoroughTest } from '../support/thorough.js';
+import {
+  expectEnd,
+  mountSmall,
+  rotatingEtcd,
+  type SmallDisk,
+  type TestNode,
+  waitFor,
+} from '../support/index.js';
 import { eventLines, repairsOf } from '../worlds/loopback/agent-record.js';
 import { askV2, type EtcdCredentials } from '../worlds/loopback/etcd-access.js';
 import { powerOff, wipe } from '../worlds/loopback/faults.js';
@@ -17,7 +23,7 @@ let writer: Writer;
 /** The connection options, with the credentials copied from a host. */
 let connection: string[];
 
-const version = askedOr('3.5.30');
+const version = rotatingEtcd('3.5.30');
 const hasV2 = version < '3.6';
 
 const path = (...names: string[]) => join(world.cluster.dir, ...names);
@@ -131,7 +137,7 @@ test('the previous coordinator cannot reach any agent', async () => {
   expect(agents.map(({ connected }) => connected)).toEqual([false, false, false]);
 });
 
-thoroughTest('undo returns a taken node to the previous spec and files', async () => {
+test('undo returns a taken node to the previous spec and files', async () => {
   const { cluster } = world;
   const node = cluster.node('etcd0');
   const files = () => [

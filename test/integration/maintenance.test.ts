@@ -5,16 +5,14 @@ import { connectEtcd, type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
 import type { AgentEvent, HealStatus } from '@etcd-agent/protocol';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
-  askedOr,
   type EtcdVersion,
-  etcdVersions,
   expectEnd,
+  rotatingEtcd,
   sleep,
   type TestCluster,
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { thorough, thoroughTest } from '../support/thorough.js';
 import { etcdCredentials, raiseAlarm } from '../worlds/loopback/etcd-access.js';
 
 const quotaBytes = 8 * 1024 ** 2;
@@ -183,14 +181,9 @@ function closedWindow(): string {
   return `window: { from: "${time(6)}", to: "${time(7)}" }`;
 }
 
-const usual = askedOr('3.5.30');
-const others: readonly EtcdVersion[] = ['3.3.25', '3.4.23', '3.7.5'];
-const versions = [
-  usual,
-  ...others.filter((each) => thorough && each !== usual && etcdVersions.includes(each)),
-];
+const version = rotatingEtcd('3.5.30', '3.7.5', '3.4.23', '3.3.25');
 
-describe.each(versions)('three members with etcd %s', (version) => {
+describe(`three members with etcd ${version}`, () => {
   const reportsInUse = !version.startsWith('3.3.');
   let site: Site;
   let pids: ReturnType<TestCluster['etcdPids']>;
@@ -278,20 +271,17 @@ describe.each(versions)('three members with etcd %s', (version) => {
     expect(site.cluster.etcdPids()).toEqual(pids);
   });
 
-  thoroughTest(
-    'after the printed advice is followed, the agents defragment and disarm the alarm',
-    async () => {
-      await site.cluster.must(['data', 'delete', '/hoard/', '--yes', '--confirm', 'test'], {
-        cwd: site.cluster.dir,
-      });
-      await site.cluster.must(['compact', '--yes']);
-      await site.put('/busy/0', 0);
-      site.expectOneAtATime();
-    },
-  );
+  test('after the printed advice is followed, the agents defragment and disarm the alarm', async () => {
+    await site.cluster.must(['data', 'delete', '/hoard/', '--yes', '--confirm', 'test'], {
+      cwd: site.cluster.dir,
+    });
+    await site.cluster.must(['compact', '--yes']);
+    await site.put('/busy/0', 0);
+    site.expectOneAtATime();
+  });
 });
 
-describe.each(versions)('one member with etcd %s', (version) => {
+describe(`one member with etcd ${version}`, () => {
   let site: Site;
   beforeAll(async () => {
     site = await Site.start(version, 1, thresholds);
@@ -315,10 +305,10 @@ describe.each(versions)('one member with etcd %s', (version) => {
   });
 });
 
-describe.runIf(thorough)('interruptions', () => {
+describe('interruptions', () => {
   let site: Site;
   beforeAll(async () => {
-    site = await Site.start(usual, 3);
+    site = await Site.start(version, 3);
   });
   afterAll(() => site?.close());
 

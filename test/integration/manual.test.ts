@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { askedOr, describeOutcome, type Outcome, waitFor } from '../support/index.js';
+import { describeOutcome, type Outcome, rotatingEtcd, waitFor } from '../support/index.js';
 import { wipe } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
@@ -57,7 +57,7 @@ let world: HealingWorld;
 const meant: Record<string, string> = {};
 
 beforeAll(async () => {
-  world = await HealingWorld.start({ version: askedOr('3.5.30'), nodes: 3 });
+  world = await HealingWorld.start({ version: rotatingEtcd('3.5.30'), nodes: 3 });
   const { dir, topologyFile } = world.cluster;
   writeFileSync(join(dir, 'passphrase'), 'correct horse battery\n');
   Object.assign(meant, {

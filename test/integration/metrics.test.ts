@@ -20,7 +20,6 @@ import {
   waitFor,
 } from '../support/index.js';
 import { hasRelease, releasedPrograms } from '../support/releases.js';
-import { thorough, thoroughTest } from '../support/thorough.js';
 
 type MonitorCredentials = Awaited<ReturnType<typeof issue>>;
 
@@ -169,7 +168,7 @@ test('a planned change is reported only while its command runs', async () => {
   expect((await scrape(node, monitor)).text).toMatch(/^etcd_agent_planned_change_in_progress 0$/m);
 });
 
-thoroughTest('a planned change expires if the coordinator is killed', async () => {
+test('a planned change expires if the coordinator is killed', async () => {
   const [node] = cluster.nodes as [TestNode];
   const running = cluster.startCoordinator(['restart', '--canary', 'etcd1', '--soak', '5m', '--yes']);
   await expectMetrics(node, { planned_change_in_progress: 1 });
@@ -179,7 +178,7 @@ thoroughTest('a planned change expires if the coordinator is killed', async () =
   await cluster.must(['restart', '--yes']);
 });
 
-thoroughTest('the metrics follow a repair, and a hanging etcd does not block them', async () => {
+test('the metrics follow a repair, and a hanging etcd does not block them', async () => {
   const [node, other, wiped] = cluster.nodes as [TestNode, TestNode, TestNode];
   rmSync(wiped.dataDir, { recursive: true });
   await wiped.killEtcd();
@@ -204,26 +203,23 @@ thoroughTest('the metrics follow a repair, and a hanging etcd does not block the
   for (const each of cluster.nodes) await expectMetrics(each, healthy);
 });
 
-test.runIf(thorough && hasRelease('9bfa68d'))(
-  'an older or unconfigured agent serves no metrics',
-  async () => {
-    const other = await testCluster({ nodes: 1 });
-    onTestFinished(() => other.close());
-    const [spare] = other.nodes as [TestNode];
-    mkdirSync(spare.stateDir, { mode: 0o700 });
-    cpSync(join(cluster.node('etcd0').stateDir, 'identity.json'), join(spare.stateDir, 'identity.json'));
-    await spare.startAgent();
-    expect((await scrape(spare, monitor)).status).toBe(503);
-    await spare.endAgent();
-    spare.agentProgram = (await releasedPrograms('9bfa68d')).agent;
-    await spare.startAgent();
-    expect((await scrape(spare, monitor)).status).toBe(426);
-    const link = dialRaw(spare.ports.agent, linkPaths.link, subprotocols.link, monitor);
-    await expect(link).rejects.toMatchObject({ status: 403 });
-  },
-);
+test.runIf(hasRelease('9bfa68d'))('an older or unconfigured agent serves no metrics', async () => {
+  const other = await testCluster({ nodes: 1 });
+  onTestFinished(() => other.close());
+  const [spare] = other.nodes as [TestNode];
+  mkdirSync(spare.stateDir, { mode: 0o700 });
+  cpSync(join(cluster.node('etcd0').stateDir, 'identity.json'), join(spare.stateDir, 'identity.json'));
+  await spare.startAgent();
+  expect((await scrape(spare, monitor)).status).toBe(503);
+  await spare.endAgent();
+  spare.agentProgram = (await releasedPrograms('9bfa68d')).agent;
+  await spare.startAgent();
+  expect((await scrape(spare, monitor)).status).toBe(426);
+  const link = dialRaw(spare.ports.agent, linkPaths.link, subprotocols.link, monitor);
+  await expect(link).rejects.toMatchObject({ status: 403 });
+});
 
-test.runIf(thorough && hasRelease('9bfa68d'))(
+test.runIf(hasRelease('9bfa68d'))(
   'after an upgrade, the commands report the renewal and the restart that are needed',
   async () => {
     const [other, release] = [await testCluster({ nodes: 1 }), await releasedPrograms('9bfa68d')];
@@ -258,7 +254,7 @@ test.runIf(thorough && hasRelease('9bfa68d'))(
   },
 );
 
-thoroughTest('a revocation survives the reinstallation of a host', async () => {
+test('a revocation survives the reinstallation of a host', async () => {
   const node = cluster.node('etcd2');
   const leaked = await issue('leaked');
   await cluster.must(['certs', 'revoke', leaked.serial, '--yes']);
@@ -277,7 +273,7 @@ thoroughTest('a revocation survives the reinstallation of a host', async () => {
 });
 
 for (const authorities of [[], ['agent']])
-  thoroughTest(`both certificates work until --finish (CAs: ${authorities[0] ?? 'all'})`, async () => {
+  test(`both certificates work until --finish (CAs: ${authorities[0] ?? 'all'})`, async () => {
     expectEnd(
       await cluster.coordinator(['certs', 'rotate-ca', ...authorities, '--yes']),
       0,
@@ -299,30 +295,27 @@ for (const authorities of [[], ['agent']])
     });
   });
 
-thoroughTest(
-  'rotating a stolen agent CA cuts off its monitor certificates, also on open connections',
-  async () => {
-    const [node] = cluster.nodes as [TestNode];
-    const [previous, connection] = [monitor, keptConnection()];
-    expect((await scrape(node, previous, '/metrics', connection)).status).toBe(200);
-    expectEnd(
-      await cluster.coordinator(['certs', 'rotate-ca', 'agent', '--stolen', '--yes']),
-      0,
-      'EtcdClusterUnreachable',
-    );
-    expect(await scrape(node, previous, '/metrics', connection)).toMatchObject({
-      status: 401,
-      isReused: true,
-    });
-    expect((await json('certs', 'list')).certificates).toContainEqual(
-      expect.objectContaining({ serial: previous.serial, standing: 'untrusted' }),
-    );
-    monitor = await issue('prometheus');
-    expect(await statuses(monitor)).toEqual([200, 200, 200]);
-  },
-);
+test('rotating a stolen agent CA cuts off its monitor certificates, also on open connections', async () => {
+  const [node] = cluster.nodes as [TestNode];
+  const [previous, connection] = [monitor, keptConnection()];
+  expect((await scrape(node, previous, '/metrics', connection)).status).toBe(200);
+  expectEnd(
+    await cluster.coordinator(['certs', 'rotate-ca', 'agent', '--stolen', '--yes']),
+    0,
+    'EtcdClusterUnreachable',
+  );
+  expect(await scrape(node, previous, '/metrics', connection)).toMatchObject({
+    status: 401,
+    isReused: true,
+  });
+  expect((await json('certs', 'list')).certificates).toContainEqual(
+    expect.objectContaining({ serial: previous.serial, standing: 'untrusted' }),
+  );
+  monitor = await issue('prometheus');
+  expect(await statuses(monitor)).toEqual([200, 200, 200]);
+});
 
-thoroughTest('the agents can be scraped at new addresses without new certificates', async () => {
+test('the agents can be scraped at new addresses without new certificates', async () => {
   await cluster.killEverything();
   for (const [at, node] of cluster.nodes.entries()) {
     node.address = `127.0.0.${31 + at}`;

@@ -1,4 +1,5 @@
 /** `coordinator migrate` from real etcd 3.2 into a cluster that uses the old CA. The tests share both clusters. */
+
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
@@ -11,7 +12,7 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { thorough, thoroughTest } from '../support/thorough.js';
+import { rotating } from '../support/rotation.js';
 import { legacyEtcd } from '../worlds/legacy/binary.js';
 import { base64, LegacyCluster } from '../worlds/legacy/legacy-cluster.js';
 
@@ -51,8 +52,8 @@ if (!existsSync(legacyEtcd))
 else
   describe('migration from etcd 3.2', { timeout: 600_000 }, () => {
     beforeAll(async () => {
-      const nodes = thorough ? 3 : 1;
-      source = await LegacyCluster.start(nodes, thorough ? 4096 : 2048);
+      const nodes = 3;
+      source = await LegacyCluster.start(nodes, rotating([2048, 4096]));
       const etcdCa = `{ cert: ${source.dir}/etcd-root-ca.pem, key: ${source.dir}/etcd-root-ca-key.pem }`;
       target = await testCluster({ nodes, pki: `{ key: { algo: ecdsa, size: 256 }, etcdCa: ${etcdCa} }` });
       await target.prepare();
@@ -123,18 +124,15 @@ else
       expectEnd(await target.coordinator(migrate(...overTls(), ...confirmed)), 6, '--replace');
     });
 
-    thoroughTest(
-      'a write after the snapshot fails the migration, and restore undo rolls it back',
-      async () => {
-        const args = migrate(...overTls(), '--replace', ...confirmed);
-        await killDuringRestore(args);
-        await source.put('/app/late', 'after the snapshot');
-        expectEnd(await target.coordinator(['restore', '--resume']), 0, 'migrate');
-        expectEnd(await target.coordinator(args), 1, '/app/late');
-        await target.must(['restore', 'undo', ...confirmed]);
-        expect((await application('get', '/app/new', '--print-value-only')).stdout).toBe('on the target\n');
-      },
-    );
+    test('a write after the snapshot fails the migration, and restore undo rolls it back', async () => {
+      const args = migrate(...overTls(), '--replace', ...confirmed);
+      await killDuringRestore(args);
+      await source.put('/app/late', 'after the snapshot');
+      expectEnd(await target.coordinator(['restore', '--resume']), 0, 'migrate');
+      expectEnd(await target.coordinator(args), 1, '/app/late');
+      await target.must(['restore', 'undo', ...confirmed]);
+      expect((await application('get', '/app/new', '--print-value-only')).stdout).toBe('on the target\n');
+    });
 
     test('users and passwords are migrated, and the operator keeps access', async () => {
       const password = 'old-root-secret';
@@ -166,7 +164,7 @@ else
       await target.must(['status']);
     });
 
-    thoroughTest('the agents still repair a member with the migrated authentication', async () => {
+    test('the agents still repair a member with the migrated authentication', async () => {
       const node = target.nodes[2]!;
       await killAndWait(node.etcdPid()!);
       rmSync(join(node.dataDir, 'member'), { recursive: true, force: true });
@@ -174,7 +172,7 @@ else
       await waitFor('the repair', isRepaired, 300_000);
     });
 
-    thoroughTest('a source without quorum is refused', async () => {
+    test('a source without quorum is refused', async () => {
       const before = target.record();
       for (const member of source.members.slice(1)) member.kill('SIGKILL');
       const login = ['--user', 'root', '--password-file', join(source.dir, 'password')];

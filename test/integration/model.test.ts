@@ -13,7 +13,6 @@ import {
   sleep,
   workspace,
 } from '../support/index.js';
-import { thorough } from '../support/thorough.js';
 import { describeStep, type MembershipWorld, type Step, StepRunner } from '../worlds/membership-steps.js';
 import { SimChance } from '../worlds/simulated/chance.js';
 import { ModelCluster } from '../worlds/simulated/etcd-cluster.js';
@@ -134,10 +133,7 @@ async function randomSteps(version: EtcdVersion, seed: string, count: number): P
   return shown;
 }
 
-/** 3.5.37 has the rules of 3.5.30. */
-const compared = etcdVersions.filter((version) => thorough || version !== '3.5.37');
-
-describe.concurrent.each(compared)('etcd %s and its model', (version) => {
+describe.concurrent.each(etcdVersions)('etcd %s and its model', (version) => {
   const role = version === '3.3.25' ? 'voter' : 'learner';
 
   test('show the same in the situations of a repair', async () => {

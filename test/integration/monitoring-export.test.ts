@@ -13,7 +13,6 @@ import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { pasteNext } from '../support/advice.js';
 import { expectEnd, fingerprint, type TestCluster, testCluster, workspace } from '../support/index.js';
-import { thorough, thoroughTest } from '../support/thorough.js';
 
 let cluster: TestCluster;
 let home: string;
@@ -22,7 +21,7 @@ let dir: string;
 beforeAll(async () => {
   home = workspace('export');
   dir = join(home, 'prod');
-  cluster = await testCluster({ nodes: thorough ? 3 : 1 });
+  cluster = await testCluster({ nodes: 3 });
   await cluster.prepare();
   expectEnd(await cluster.coordinator(['monitoring', 'export', dir]), 1);
   expectEnd(await cluster.bootstrap(), 0);
@@ -107,7 +106,7 @@ test('an unknown key is moved aside', async () => {
   expect(existsSync(join(dir, 'monitor-key.pem'))).toBe(true);
 });
 
-thoroughTest('after a member is removed, only the targets change', async () => {
+test('after a member is removed, only the targets change', async () => {
   await cluster.must(['member', 'remove', 'etcd2', '--yes']);
   expect((await exportFiles()).changes).toEqual(['targets.json updated']);
   const groups = JSON.parse(read('targets.json')) as { labels: { node: string } }[];

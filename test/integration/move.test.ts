@@ -3,13 +3,13 @@ import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
 import { beforeAll, expect, test } from 'vitest';
-import { askedOr, describeOutcome, expectEnd, type TestNode, waitFor } from '../support/index.js';
+import { describeOutcome, expectEnd, rotatingEtcd, type TestNode, waitFor } from '../support/index.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
 let world: HealingWorld;
 
 beforeAll(async () => {
-  world = await HealingWorld.start({ version: askedOr('3.5.30') });
+  world = await HealingWorld.start({ version: rotatingEtcd('3.5.30') });
   return () => world.close();
 });
 

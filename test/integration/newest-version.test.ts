@@ -2,4 +2,4 @@
 import { etcdVersions } from '../support/index.js';
 import { tellMainJob } from '../worlds/loopback/main-job-rows.js';
 
-tellMainJob(etcdVersions.at(-1)!, { apart: true });
+tellMainJob(etcdVersions.at(-1)!);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { connectEtcd, type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
 import type { AgentEvent } from '@etcd-agent/protocol';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { askedOr, expectEnd, type TestCluster, testCluster, waitFor } from '../support/index.js';
+import { expectEnd, rotatingEtcd, type TestCluster, testCluster, waitFor } from '../support/index.js';
 import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
 
 type Node = TestCluster['nodes'][number];
@@ -23,7 +23,7 @@ function writeTopology(more = ''): void {
 }
 
 beforeAll(async () => {
-  cluster = await testCluster({ version: askedOr('3.5.30'), nodes: 3 });
+  cluster = await testCluster({ version: rotatingEtcd('3.5.30'), nodes: 3 });
   writeTopology();
   await cluster.prepare();
   expectEnd(await cluster.bootstrap(), 0);

@@ -4,15 +4,14 @@ import { join } from 'node:path';
 import { createAuthority, crossCertify, readCertificate, splitCertificates } from '@etcd-agent/pki';
 import { beforeAll, expect, type TestContext, test } from 'vitest';
 import {
-  askedOr,
   clusterOf,
   describeOutcome,
   expectEnd,
+  rotatingEtcd,
   runProgram,
   type TestCluster,
   workspace,
 } from '../support/index.js';
-import { thorough } from '../support/thorough.js';
 
 /** The files of a company: a root, and a CA below it that signs. */
 interface Company {
@@ -77,7 +76,7 @@ const pki = (how: string, more = '') =>
   `{ key: { algo: ecdsa, size: 256 }, etcdCa: { cert: ${company.chain}, ${how} }${more} }`;
 
 const cluster = (context: TestContext, how: string, more = '') =>
-  clusterOf(context, { version: askedOr('3.5.30'), pki: pki(how, more) });
+  clusterOf(context, { version: rotatingEtcd('3.5.30'), pki: pki(how, more) });
 
 /** A client that knows only the company's root, as its other programs do. */
 async function isTaken({ nodes, binaries, stateDir }: TestCluster, files: string): Promise<boolean> {
@@ -195,45 +194,42 @@ test('people sign requests in a directory, and the same command goes on', async 
   expect(readCertificate(serverOf(made)).dns).toContain('db0.example.org');
 });
 
-test.runIf(thorough)(
-  'a running cluster changes over to the CA of a company, and its clients go on',
-  async (context) => {
-    const made = await clusterOf(context, { version: askedOr('3.5.30') });
-    await made.prepare();
-    expectEnd(await made.bootstrap(), 0);
-    const app = await client(made, 'app');
-    const { stdout } = await made.must(['topology']);
-    made.writeTopology(stdout.replace(/^pki: .*$/m, `pki: ${pki(`key: ${company.key}`)}`));
-    const applied = await made.coordinator(['apply', '-f', made.topologyFile]);
-    expectEnd(applied, 0);
-    expect(applied.stderr).toContain('certs rotate-ca');
-    expectEnd(await made.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 120_000 }), 0);
-    expect(readCertificate(serverOf(made)).issuerCN).toBe('Company Servers');
-    expect(
-      splitCertificates(readFileSync(join(made.nodes[0]!.confDir, 'etcd-root-ca.pem'), 'utf8')),
-    ).toHaveLength(2);
-    const variables = await made.etcdctlVariables();
-    const env = {
-      ...variables,
-      ETCDCTL_CACERT: join(app, 'ca.pem'),
-      ETCDCTL_CERT: join(app, 'client.pem'),
-      ETCDCTL_KEY: join(app, 'client-key.pem'),
-    };
-    expectEnd(await runProgram(made.binaries.etcdctl, ['get', 'x'], { env }), 0);
-    expect(await isTaken(made, await client(made, 'app'))).toBe(true);
-    expectEnd(await made.coordinator(['certs', 'rotate-ca', '--finish', '--yes']), 0);
-    expectEnd(await made.coordinator(['restart', '--pending', '--yes'], { timeoutMs: 120_000 }), 0);
-    expect(await isTaken(made, app)).toBe(true);
-    expectEnd(await made.coordinator(['status']), 0);
+test('a running cluster changes over to the CA of a company, and its clients go on', async (context) => {
+  const made = await clusterOf(context, { version: rotatingEtcd('3.5.30') });
+  await made.prepare();
+  expectEnd(await made.bootstrap(), 0);
+  const app = await client(made, 'app');
+  const { stdout } = await made.must(['topology']);
+  made.writeTopology(stdout.replace(/^pki: .*$/m, `pki: ${pki(`key: ${company.key}`)}`));
+  const applied = await made.coordinator(['apply', '-f', made.topologyFile]);
+  expectEnd(applied, 0);
+  expect(applied.stderr).toContain('certs rotate-ca');
+  expectEnd(await made.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 120_000 }), 0);
+  expect(readCertificate(serverOf(made)).issuerCN).toBe('Company Servers');
+  expect(
+    splitCertificates(readFileSync(join(made.nodes[0]!.confDir, 'etcd-root-ca.pem'), 'utf8')),
+  ).toHaveLength(2);
+  const variables = await made.etcdctlVariables();
+  const env = {
+    ...variables,
+    ETCDCTL_CACERT: join(app, 'ca.pem'),
+    ETCDCTL_CERT: join(app, 'client.pem'),
+    ETCDCTL_KEY: join(app, 'client-key.pem'),
+  };
+  expectEnd(await runProgram(made.binaries.etcdctl, ['get', 'x'], { env }), 0);
+  expect(await isTaken(made, await client(made, 'app'))).toBe(true);
+  expectEnd(await made.coordinator(['certs', 'rotate-ca', '--finish', '--yes']), 0);
+  expectEnd(await made.coordinator(['restart', '--pending', '--yes'], { timeoutMs: 120_000 }), 0);
+  expect(await isTaken(made, app)).toBe(true);
+  expectEnd(await made.coordinator(['status']), 0);
 
-    // And back to one that is made, while programs know the company's root alone.
-    made.writeTopology(stdout);
-    expectEnd(await made.coordinator(['apply', '-f', made.topologyFile]), 0);
-    expectEnd(await made.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 120_000 }), 0);
-    expect(readCertificate(serverOf(made)).issuerCN).not.toContain('Company Servers 2');
-    expect(await isTaken(made, app)).toBe(true);
-  },
-);
+  // And back to one that is made, while programs know the company's root alone.
+  made.writeTopology(stdout);
+  expectEnd(await made.coordinator(['apply', '-f', made.topologyFile]), 0);
+  expectEnd(await made.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 120_000 }), 0);
+  expect(readCertificate(serverOf(made)).issuerCN).not.toContain('Company Servers 2');
+  expect(await isTaken(made, app)).toBe(true);
+});
 
 test('a chain that lacks its root, and a key of another CA, are refused before anything is made', async (context) => {
   const made = await cluster(context, `key: ${company.key}`);

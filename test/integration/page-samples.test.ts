@@ -3,7 +3,6 @@ import { type LiveDocument, uiServer } from '@etcd-agent/coordinator';
 import axe from 'axe-core';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { thorough, thoroughTest } from '../support/thorough.js';
 import { desktop, launchBrowser, openPage } from '../worlds/browser/browser.js';
 import { browserUnavailable } from '../worlds/browser/chromium.js';
 import { markup, samples } from '../worlds/browser/samples.js';
@@ -13,7 +12,6 @@ if (unavailable !== undefined) test.skip(`the page with samples (not run here: $
 
 type Name = keyof typeof samples;
 const names = Object.keys(samples) as Name[];
-const extremes = ['one', 'noQuorum', 'neglected', 'nineSplit', 'longText', 'stale'] as const;
 const phone = { width: 320, height: 700 };
 let browser: Browser;
 
@@ -62,7 +60,7 @@ describe.runIf(unavailable === undefined)('the page with samples', () => {
     const { page, show } = await open();
     for (const viewport of [desktop, phone]) {
       await page.setViewportSize(viewport);
-      for (const name of thorough ? names : extremes) {
+      for (const name of names) {
         await show(name);
         expect(await overflowing(page, 'html, .answer, .word, .panel, .panel-body', 'Width'), name).toEqual(
           [],
@@ -91,7 +89,7 @@ describe.runIf(unavailable === undefined)('the page with samples', () => {
     async (colorScheme) => {
       const { page, show } = await open({ colorScheme });
       await page.evaluate(axe.source);
-      for (const name of thorough ? names : (['neglected'] as const)) {
+      for (const name of names) {
         await show(name);
         const { violations } = await page.evaluate<axe.AxeResults>(
           `axe.run({ preload: false, resultTypes: ['violations'] })`,
@@ -104,27 +102,24 @@ describe.runIf(unavailable === undefined)('the page with samples', () => {
     },
   );
 
-  thoroughTest(
-    'the keyboard selects the theme and filters the timeline, and motion can be reduced',
-    async () => {
-      const { page, show } = await open({ colorScheme: 'light', reducedMotion: 'no-preference' });
-      await show('repairing');
-      const background = () => page.evaluate<string>('getComputedStyle(document.body).backgroundColor');
-      const light = await background();
-      for (const key of ['Tab', 'Tab', 'Tab', 'Space']) await page.keyboard.press(key);
-      await page.getByRole('button', { name: 'Dark', pressed: true }).waitFor();
-      expect(await background()).not.toBe(light);
+  test('the keyboard selects the theme and filters the timeline, and motion can be reduced', async () => {
+    const { page, show } = await open({ colorScheme: 'light', reducedMotion: 'no-preference' });
+    await show('repairing');
+    const background = () => page.evaluate<string>('getComputedStyle(document.body).backgroundColor');
+    const light = await background();
+    for (const key of ['Tab', 'Tab', 'Tab', 'Space']) await page.keyboard.press(key);
+    await page.getByRole('button', { name: 'Dark', pressed: true }).waitFor();
+    expect(await background()).not.toBe(light);
 
-      await page.getByRole('button', { name: 'Operators' }).press('Enter');
-      await page.getByRole('button', { name: 'Operators', pressed: true }).waitFor();
-      expect(await page.locator('.entry strong').allInnerTexts()).toEqual(['restart', 'bootstrap']);
+    await page.getByRole('button', { name: 'Operators' }).press('Enter');
+    await page.getByRole('button', { name: 'Operators', pressed: true }).waitFor();
+    expect(await page.locator('.entry strong').allInnerTexts()).toEqual(['restart', 'bootstrap']);
 
-      const animations = () => page.evaluate<number>('document.getAnimations().length');
-      expect(await animations()).toBeGreaterThan(0);
-      await page.emulateMedia({ reducedMotion: 'reduce' });
-      expect(await animations()).toBe(0);
-    },
-  );
+    const animations = () => page.evaluate<number>('document.getAnimations().length');
+    expect(await animations()).toBeGreaterThan(0);
+    await page.emulateMedia({ reducedMotion: 'reduce' });
+    expect(await animations()).toBe(0);
+  });
 
   test('a server that stays connected but stops sending makes the data stale, until it sends again', async () => {
     const { page, show } = await open();

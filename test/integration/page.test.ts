@@ -2,7 +2,6 @@
 import type { Page } from 'playwright-core';
 import { afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { describeOutcome, type Running, type TestNode, waitFor } from '../support/index.js';
-import { thorough } from '../support/thorough.js';
 import { launchBrowser, openPage } from '../worlds/browser/browser.js';
 import { browserUnavailable } from '../worlds/browser/chromium.js';
 import { markup } from '../worlds/browser/samples.js';
@@ -104,7 +103,7 @@ describe.runIf(unavailable === undefined)('the page with a real cluster', () => 
     await expect.poll(() => page.locator('.drawing .edge.down').count(), { timeout: 60_000 }).toBe(2);
     await shows('#advice .step', `On ${node.name}: check the network`);
     partitions.mend();
-    if (thorough) await showsHealthy();
+    await showsHealthy();
   });
 
   test('shows a lost quorum and how to recover, as does status --watch', async () => {

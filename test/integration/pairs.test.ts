@@ -1,6 +1,6 @@
 /** A sample of the generated pairs of faults. `npm run test:pairs` runs any others. */
 import { test } from 'vitest';
-import { askedOr } from '../support/index.js';
+import { rotatingEtcd } from '../support/index.js';
 import { runRealPair } from '../worlds/pairs/run-real-pair.js';
 import { pairs } from '../worlds/pairs/tables.js';
 
@@ -10,5 +10,5 @@ test.each([
   'nospace+host-dead',
   'interrupted-rotation+stale-state',
 ])('the agents or the printed commands end %s', async (name) => {
-  await runRealPair(pairs.find((pair) => pair.name === name)!, askedOr('3.7.5'));
+  await runRealPair(pairs.find((pair) => pair.name === name)!, rotatingEtcd('3.7.5'));
 });

@@ -1,4 +1,5 @@
 /** Changes to a cluster whose agents and coordinator log in with a password: `auth enable`, a new node and `upgrade`. */
+
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
@@ -9,7 +10,7 @@ import {
   type TestCluster,
   testCluster,
 } from '../support/index.js';
-import { thorough } from '../support/thorough.js';
+import { rotating } from '../support/rotation.js';
 
 type Variant = readonly [mode: 'require' | 'ignore', from: EtcdVersion, to: EtcdVersion];
 const all: readonly Variant[] = [
@@ -17,9 +18,9 @@ const all: readonly Variant[] = [
   ['require', '3.3.25', '3.4.23'],
   ['require', '3.6.18', '3.7.5'],
 ];
-const variants = all
-  .filter(([, from, to]) => etcdVersions.includes(from) && etcdVersions.includes(to))
-  .slice(0, thorough ? undefined : 1);
+const variants = [rotating(all)].filter(
+  ([, from, to]) => etcdVersions.includes(from) && etcdVersions.includes(to),
+);
 
 describe.each(variants)('clientCertificates: %s, from etcd %s to %s', (mode, from, to) => {
   let cluster: TestCluster;

@@ -4,18 +4,17 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import {
-  askedOr,
   type EtcdVersion,
   etcdBinaries,
   expectEnd,
   freePorts,
   patientEtcdctl,
+  rotatingEtcd,
   runProgram,
   type TestNode,
   usualVersion,
   waitFor,
 } from '../support/index.js';
-import { thorough, thoroughTest } from '../support/thorough.js';
 import { wipe } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { HttpWriter } from '../worlds/loopback/http-writer.js';
@@ -83,9 +82,10 @@ async function httpCluster(
   };
 }
 
-const variants: [EtcdVersion, 'shared' | 'separate'][] = [[askedOr('3.5.30'), 'shared']];
-if (variants[0]![0] < '3.5') variants[0]![1] = 'separate';
-if (thorough) variants.push(['3.4.23', 'separate'], [usualVersion, 'shared']);
+const sharing = rotatingEtcd('3.5.30');
+const variants: [EtcdVersion, 'shared' | 'separate'][] = [['3.4.23', 'separate']];
+// Only etcd 3.5 and later serve http and https on the same port.
+if (sharing >= '3.5') variants.push([sharing, 'shared']);
 
 describe.each(variants)('etcd %s, %s ports', (version, ports) => {
   let subject: Awaited<ReturnType<typeof httpCluster>>;
@@ -114,7 +114,7 @@ describe.each(variants)('etcd %s, %s ports', (version, ports) => {
     ]);
   });
 
-  thoroughTest('an interrupted switch of the peer URLs is rolled back with the previous file', async () => {
+  test('an interrupted switch of the peer URLs is rolled back with the previous file', async () => {
     await world.roundWithoutOutage(async () => {
       await interruptApply(advertising);
       expect((await subject.listed('peerURLs'))?.join()).toContain('https:');
@@ -124,10 +124,8 @@ describe.each(variants)('etcd %s, %s ports', (version, ports) => {
 
   test('peers switch to https, also if the command is killed, and then https is advertised', async () => {
     await world.roundWithoutOutage(async () => {
-      if (thorough) {
-        expectEnd(await subject.apply(advertising, '--yes'), 0);
-        expect(await subject.listed('clientURLs')).toEqual(subject.endpoints.toSorted());
-      }
+      expectEnd(await subject.apply(advertising, '--yes'), 0);
+      expect(await subject.listed('clientURLs')).toEqual(subject.endpoints.toSorted());
       await interruptApply(listening);
       expectEnd(await subject.apply(listening, '--yes'), 0);
       for (const node of world.nodes) node.peerScheme = 'https';
@@ -159,7 +157,7 @@ describe.each(variants)('etcd %s, %s ports', (version, ports) => {
     expect(await subject.hardening()).toEqual([]);
   });
 
-  thoroughTest('plaintext can be enabled again, with a warning', async () => {
+  test('plaintext can be enabled again, with a warning', async () => {
     expectEnd(await subject.apply(listening, '--yes'), 0, /warning: .*http:\/\/127/);
     expect(await subject.putOverHttp(subject.endpoints[0]!)).toBe(0);
     // Only the agents and etcd itself are connected now.
@@ -183,24 +181,21 @@ describe.each(variants)('etcd %s, %s ports', (version, ports) => {
   }
 });
 
-thoroughTest(
-  'a member that cannot start with https peer URLs returns to http',
-  async ({ onTestFinished }) => {
-    const { world, apply } = await httpCluster(usualVersion, 'separate', 3, (node) => {
-      const etcdBinary = join(node.dir, 'etcd');
-      const script = `#!/bin/sh\ncase "$ETCD_LISTEN_PEER_URLS" in ${node.peerURL.replace('http:', 'https:')}) export ETCD_MAX_WALS=invalid;; esac\nexec ${node.etcd} "$@"\n`;
-      writeFileSync(etcdBinary, script, { mode: 0o755 });
-      for (const tool of ['etcdctl', 'etcdutl'])
-        symlinkSync(join(dirname(node.etcd), tool), join(node.dir, tool));
-      node.configure({ etcdBinary });
-    });
-    onTestFinished(() => world.close());
-    await world.roundWithoutOutage(async () => expect((await apply(advertising, '--yes')).code).not.toBe(0));
-    expectEnd(await apply(allHttp, '--dry-run', '--exit-code'), 0);
-  },
-);
+test('a member that cannot start with https peer URLs returns to http', async ({ onTestFinished }) => {
+  const { world, apply } = await httpCluster(usualVersion, 'separate', 3, (node) => {
+    const etcdBinary = join(node.dir, 'etcd');
+    const script = `#!/bin/sh\ncase "$ETCD_LISTEN_PEER_URLS" in ${node.peerURL.replace('http:', 'https:')}) export ETCD_MAX_WALS=invalid;; esac\nexec ${node.etcd} "$@"\n`;
+    writeFileSync(etcdBinary, script, { mode: 0o755 });
+    for (const tool of ['etcdctl', 'etcdutl'])
+      symlinkSync(join(dirname(node.etcd), tool), join(node.dir, tool));
+    node.configure({ etcdBinary });
+  });
+  onTestFinished(() => world.close());
+  await world.roundWithoutOutage(async () => expect((await apply(advertising, '--yes')).code).not.toBe(0));
+  expectEnd(await apply(allHttp, '--dry-run', '--exit-code'), 0);
+});
 
-thoroughTest('maintenance commands work while clients and peers use http', async ({ onTestFinished }) => {
+test('maintenance commands work while clients and peers use http', async ({ onTestFinished }) => {
   const { world, topology, applyWords, endpoints, listed, putOverHttp } = await httpCluster(
     '3.4.23',
     'separate',

@@ -17,7 +17,6 @@ import {
   waitFor,
   workspace,
 } from '../support/index.js';
-import { sampled, thoroughTest } from '../support/thorough.js';
 
 const { etcd, etcdctl } = etcdBinaries(usualVersion);
 let home: string;
@@ -155,7 +154,7 @@ describe('playground', () => {
     expectEnd(await coordinator('playground', 'down', '--dir', dir), 0);
   });
 
-  test.each(sampled(['Wait until all members', 'Create the CAs', 'Start 1 agents'], 3))(
+  test.each(['Wait until all members', 'Create the CAs', 'Start 1 agents'])(
     'interrupted at "%s" in the foreground it ends with 130 and leaves nothing',
     async (phase) => {
       let outcome = await upUntil(phase);
@@ -175,7 +174,7 @@ describe('playground', () => {
     expect(existsSync(dir)).toBe(false);
   });
 
-  thoroughTest('one that was there before is stopped by Ctrl-C and keeps its data', async () => {
+  test('one that was there before is stopped by Ctrl-C and keeps its data', async () => {
     expectEnd(await coordinator('playground', 'up', '--nodes', '1', '--detach', '--dir', dir), 0);
     expect((await ctl('put', 'kept', 'again')).code).toBe(0);
     expectEnd(await coordinator('playground', 'down', '--keep', '--dir', dir), 0);
@@ -253,7 +252,7 @@ describe('playground break', () => {
   });
 
   // The commands of README.md, the demo and the next but one wipe a member too.
-  thoroughTest('--wipe of the leader: it comes back as a new member, and its steps are told', async () => {
+  test('--wipe of the leader: it comes back as a new member, and its steps are told', async () => {
     const outcome = await breakIt('leader', '--wipe', '-o', 'json');
     expectEnd(outcome, 0, 'removed the old member', 'promoted to voter');
     const told = JSON.parse(outcome.stdout);
@@ -262,14 +261,14 @@ describe('playground break', () => {
     expect(told.story.length).toBeGreaterThan(4);
   });
 
-  thoroughTest('--corrupt: etcd refuses its log, and the member is replaced', async () => {
+  test('--corrupt: etcd refuses its log, and the member is replaced', async () => {
     const outcome = await breakIt('follower', '--corrupt', '-o', 'json');
     expectEnd(outcome, 0, 'corruption error (walCrc)');
     const { memberBefore, memberAfter } = JSON.parse(outcome.stdout);
     expect(memberAfter).not.toBe(memberBefore);
   });
 
-  thoroughTest('--remove through another member: it rejoins by itself', async () => {
+  test('--remove through another member: it rejoins by itself', async () => {
     const outcome = await breakIt('etcd2', '--remove', '-o', 'json');
     expectEnd(outcome, 0, 'was removed manually');
     const { memberBefore, memberAfter } = JSON.parse(outcome.stdout);
@@ -353,7 +352,7 @@ describe('demo', () => {
   });
 
   // The other phases are those of `playground up`.
-  thoroughTest('interrupted while it starts its etcds it ends with 130 and leaves nothing', async () => {
+  test('interrupted while it starts its etcds it ends with 130 and leaves nothing', async () => {
     const running = startProgram(programs.coordinator, ['playground', 'demo'], { env: environment() });
     running.onLine((line) => {
       if (line.startsWith('Wait until all members') && line.endsWith(' ...')) running.kill('SIGINT');

@@ -1,11 +1,12 @@
 /** promtool evaluates the exported rules against simulated series, and checks the exported configuration. */
+
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { monitoringFiles } from '@etcd-agent/coordinator';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { workspace } from '../support/index.js';
-import { sampled } from '../support/thorough.js';
+import { rotatingSample } from '../support/rotation.js';
 import { type AlertScenario, outages, plannedWork, warnings } from '../worlds/prometheus/alert-scenarios.js';
 import { prometheusUnavailable, promtool } from '../worlds/prometheus/programs.js';
 import { ruleTest } from '../worlds/prometheus/rule-test.js';
@@ -46,7 +47,7 @@ else {
   });
 
   test('a healthy cluster in the same Prometheus neither hides nor repeats an alert', async () => {
-    for (const scenario of sampled(
+    for (const scenario of rotatingSample(
       outages.filter(({ minutes }) => minutes <= 15),
       3,
     ))

@@ -15,7 +15,6 @@ import {
   waitFor,
   workspace,
 } from '../support/index.js';
-import { thoroughTest } from '../support/thorough.js';
 import { prometheusUnavailable, promtool } from '../worlds/prometheus/programs.js';
 import { type Prometheus, startPrometheus } from '../worlds/prometheus/server.js';
 
@@ -77,14 +76,14 @@ else
       expect(await everFired()).toEqual([]);
     });
 
-    thoroughTest('a repair fires no alert', async () => {
+    test('a repair fires no alert', async () => {
       const wipe = ['playground', 'break', 'leader', '--wipe', '--dir', playground];
       expectEnd(await runProgram(programs.coordinator, wipe), 0);
       await everyTargetIsScraped();
       expect(await everFired()).toEqual([]);
     });
 
-    thoroughTest('scrapes continue through a CA rotation, without restarting Prometheus', async () => {
+    test('scrapes continue through a CA rotation, without restarting Prometheus', async () => {
       for (const authorities of [[], ['agent']]) {
         await coordinator('certs', 'rotate-ca', ...authorities, '--yes');
         await everyTargetIsScraped();

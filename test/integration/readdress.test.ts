@@ -3,8 +3,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { expect, type TestContext, test } from 'vitest';
-import { askedOr, clusterOf, etcdVersions, expectEnd, type TestCluster } from '../support/index.js';
-import { thorough } from '../support/thorough.js';
+import { clusterOf, etcdVersions, expectEnd, rotatingEtcd, type TestCluster } from '../support/index.js';
 import { powerOff } from '../worlds/loopback/faults.js';
 import { Writer } from '../worlds/loopback/writer.js';
 
@@ -15,7 +14,7 @@ const testMsMax = 600_000;
 test(
   'three hosts with new addresses keep every acknowledged write, even if the command is killed at every step',
   async (context) => {
-    const cluster = await clusterOf(context, { version: askedOr('3.5.30') });
+    const cluster = await clusterOf(context, { version: rotatingEtcd('3.5.30') });
     await cluster.prepare();
     expectEnd(await cluster.bootstrap(), 0);
     const writer = await Writer.start(cluster, 'key/');
@@ -62,7 +61,7 @@ test(
 test(
   'a single host with a new address keeps its keys and their history',
   async (context) => {
-    const cluster = await clusterOf(context, { nodes: 1, version: askedOr(etcdVersions.at(-1)!) });
+    const cluster = await clusterOf(context, { nodes: 1, version: rotatingEtcd(etcdVersions.at(-1)!) });
     await cluster.prepare();
     expectEnd(await cluster.bootstrap(), 0);
     const { header } = JSON.parse((await cluster.etcdctl(['put', 'key', 'first', '-w', 'json'])).stdout);
@@ -78,10 +77,10 @@ test(
   testMsMax,
 );
 
-test.runIf(thorough)(
+test(
   'if a host is lost halfway, the other two finish at their new addresses',
   async (context) => {
-    const cluster = await clusterOf(context, { version: askedOr('3.4.23') });
+    const cluster = await clusterOf(context, { version: rotatingEtcd('3.4.23') });
     await cluster.prepare();
     expectEnd(await cluster.bootstrap(), 0);
     expectEnd(await cluster.etcdctl(['put', 'key', 'value']), 0);

@@ -1,7 +1,6 @@
 /** Three of five wiped. */
 import { describe } from 'vitest';
-import { askedOr } from '../support/index.js';
-import { thorough } from '../support/thorough.js';
+import { rotatingEtcd } from '../support/index.js';
 import { tellRecoverRows } from '../worlds/loopback/recover-rows.js';
 
-describe.runIf(thorough)('five members', () => tellRecoverRows(askedOr('3.5.30'), 5, 'wiped'));
+describe('five members', () => tellRecoverRows(rotatingEtcd('3.5.30'), 5, 'wiped'));

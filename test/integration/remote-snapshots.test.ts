@@ -17,7 +17,6 @@ import { freePorts } from '../support/ports.js';
 import { root, runProgram, startProgram } from '../support/programs.js';
 import { type S3Front, startS3Front } from '../support/s3-front.js';
 import { ageProgram, credentialsText, s3Missing, s3NotRun, startS3Server } from '../support/s3-server.js';
-import { thorough } from '../support/thorough.js';
 
 const title = 'snapshots in a bucket';
 
@@ -150,7 +149,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
   test('a snapshot of another cluster is used only by name', async () => {
     const name = await uploadNewer({ incarnationId: 'another' });
     expectEnd(await verify('s3:latest'), 6, `verify s3:${good}`, `verify s3:${name}`);
-    if (thorough) expectEnd(await verify(`s3:${name}`), 0, 'warning:');
+    expectEnd(await verify(`s3:${name}`), 0, 'warning:');
   });
 
   test('a snapshot with a future date does not become s3:latest', async () => {
@@ -185,7 +184,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
     expectEnd(await verify('latest'), 1, 'snapshot verify s3:latest');
   });
 
-  test.runIf(thorough)('a bucket that hangs does not hide the agents, and verify times out', async () => {
+  test('a bucket that hangs does not hide the agents, and verify times out', async () => {
     front.fault = 'hang';
     onTestFinished(() => {
       front.fault = 'none';
@@ -288,17 +287,14 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
     });
   });
 
-  test.runIf(thorough)(
-    'list reads more than 1,000 objects and prints the newest unless --all is given',
-    async () => {
-      for (let revision = 0; revision < 1_100; revision += 1)
-        await bucket.put(keysOf(`20240101T000000Z-rev${revision}-etcd0`).data, Buffer.from('x'));
-      const rows = async (...more: string[]) =>
-        (await cluster.coordinator(['snapshot', 'list', ...more])).stdout.match(/ s3:\S+/g) ?? [];
-      expect(await rows('--all')).toHaveLength(1_101);
-      const newest = await rows();
-      expect(newest).toHaveLength(20);
-      expect(newest).toContain(` s3:${good}`);
-    },
-  );
+  test('list reads more than 1,000 objects and prints the newest unless --all is given', async () => {
+    for (let revision = 0; revision < 1_100; revision += 1)
+      await bucket.put(keysOf(`20240101T000000Z-rev${revision}-etcd0`).data, Buffer.from('x'));
+    const rows = async (...more: string[]) =>
+      (await cluster.coordinator(['snapshot', 'list', ...more])).stdout.match(/ s3:\S+/g) ?? [];
+    expect(await rows('--all')).toHaveLength(1_101);
+    const newest = await rows();
+    expect(newest).toHaveLength(20);
+    expect(newest).toContain(` s3:${good}`);
+  });
 });

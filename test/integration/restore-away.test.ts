@@ -3,7 +3,7 @@
  * the others again, remembers that, and rejoins when it has been told; the same when the restore is taken back.
  */
 import { beforeAll, expect, test } from 'vitest';
-import { askedOr, describeOutcome, foreignSnapshot, type TestNode, waitFor } from '../support/index.js';
+import { describeOutcome, foreignSnapshot, rotatingEtcd, type TestNode, waitFor } from '../support/index.js';
 import { eventLines, newestEvent, repairsOf } from '../worlds/loopback/agent-record.js';
 import { watchKeys } from '../worlds/loopback/etcd-access.js';
 import { RestoreWorld } from '../worlds/loopback/restore-rows.js';
@@ -13,7 +13,7 @@ let others: readonly TestNode[];
 let away: TestNode;
 
 beforeAll(async () => {
-  world = await RestoreWorld.start(askedOr('3.5.30'), ['/registry/pods/a', 'kept/a']);
+  world = await RestoreWorld.start(rotatingEtcd('3.5.30'), ['/registry/pods/a', 'kept/a']);
   others = world.nodes.slice(0, 2);
   away = world.nodes[2]!;
   return () => world.healing.close();

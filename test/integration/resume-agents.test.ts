@@ -13,7 +13,6 @@ import {
   strikeAt,
   waitFor,
 } from '../support/index.js';
-import { sampled, thoroughTest } from '../support/thorough.js';
 
 test('one agent killed at every phase in turn: each time an error that names it, in the end one healthy cluster', async (context) => {
   const cluster = await clusterOf(context);
@@ -43,21 +42,18 @@ test('one agent killed at every phase in turn: each time an error that names it,
   expect([...ids]).toEqual([record.bootstrapId]);
 });
 
-thoroughTest(
-  'all three agents killed while etcd starts: restarted, the same command makes the cluster whole',
-  async (context) => {
-    const cluster = await clusterOf(context);
-    await cluster.prepare();
-    const { struck, outcome } = await strikeAt(cluster, 'Start etcd on ', 'begin', async () => {
-      await Promise.all(cluster.nodes.map((node) => node.endAgent()));
-    });
-    expect(struck, describeOutcome(outcome)).toBe(true);
-    expect(outcome.code, describeOutcome(outcome)).not.toBe(0);
-    const { bootstrapId } = cluster.record()!;
-    await cluster.startAgents();
-    expect((await expectWhole(cluster, await cluster.bootstrap())).bootstrapId).toBe(bootstrapId);
-  },
-);
+test('all three agents killed while etcd starts: restarted, the same command makes the cluster whole', async (context) => {
+  const cluster = await clusterOf(context);
+  await cluster.prepare();
+  const { struck, outcome } = await strikeAt(cluster, 'Start etcd on ', 'begin', async () => {
+    await Promise.all(cluster.nodes.map((node) => node.endAgent()));
+  });
+  expect(struck, describeOutcome(outcome)).toBe(true);
+  expect(outcome.code, describeOutcome(outcome)).not.toBe(0);
+  const { bootstrapId } = cluster.record()!;
+  await cluster.startAgents();
+  expect((await expectWhole(cluster, await cluster.bootstrap())).bootstrapId).toBe(bootstrapId);
+});
 
 test('an agent that does not run is named, with exit code 5; once it runs, the same command ends healthy', async (context) => {
   const cluster = await clusterOf(context, { nodes: 2 });
@@ -88,21 +84,18 @@ test('an etcd killed right after its start is started again, on its own WAL, and
 
 // These wait for deadlines rather than for work: they can share the machine.
 describe.concurrent('an agent that hangs', () => {
-  thoroughTest(
-    'from the beginning: the coordinator gives up in bounded time and names it',
-    async (context) => {
-      const cluster = await clusterOf(context, { nodes: 2 });
-      await cluster.prepare();
-      cluster.nodes[1]!.pauseAgent();
-      const outcome = await cluster.bootstrap();
-      expectEnd(outcome, 5, 'etcd1', 'next:');
-      expect(outcome.stderr).toContain('the handshake timed out after 10000 ms');
-      cluster.nodes[1]!.resumeAgent();
-      await expectWhole(cluster, await cluster.bootstrap());
-    },
-  );
+  test('from the beginning: the coordinator gives up in bounded time and names it', async (context) => {
+    const cluster = await clusterOf(context, { nodes: 2 });
+    await cluster.prepare();
+    cluster.nodes[1]!.pauseAgent();
+    const outcome = await cluster.bootstrap();
+    expectEnd(outcome, 5, 'etcd1', 'next:');
+    expect(outcome.stderr).toContain('the handshake timed out after 10000 ms');
+    cluster.nodes[1]!.resumeAgent();
+    await expectWhole(cluster, await cluster.bootstrap());
+  });
 
-  test.for(sampled(['Configure ', 'Check '], 2))(
+  test.for(['Configure ', 'Check '])(
     'in the phase "%s": the coordinator gives up in bounded time and names it; let go, it ends healthy',
     { timeout: 150_000 },
     async (phase, context) => {

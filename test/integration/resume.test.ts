@@ -2,6 +2,7 @@
  * The coordinator is killed while it bootstraps, at every step and at moments drawn from seeds; run again, it goes on from
  * what is true. Agents that are killed are in resume-agents.test.ts.
  */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
@@ -17,7 +18,7 @@ import {
   type TestCluster,
   testCluster,
 } from '../support/index.js';
-import { sampled } from '../support/thorough.js';
+import { rotating } from '../support/rotation.js';
 
 test('a coordinator killed at the beginning and the end of every phase in turn has, run again, one bootstrap and its ids', async (context) => {
   const cluster = await clusterOf(context);
@@ -43,7 +44,7 @@ test('a coordinator killed at the beginning and the end of every phase in turn h
 
 // Each time from the same beginning, three kills each: the seed in a name strikes at the same moments again, and
 // ETCD_AGENT_TEST_SEEDS=37,53 at others.
-const seeds = process.env.ETCD_AGENT_TEST_SEEDS?.split(',').map(Number) ?? sampled([11, 23], 2);
+const seeds = process.env.ETCD_AGENT_TEST_SEEDS?.split(',').map(Number) ?? [rotating([11, 23])];
 describe('killed at moments', () => {
   let cluster: TestCluster;
 

@@ -4,10 +4,10 @@ import { get } from 'node:https';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import {
-  askedOr,
   clusterOf,
   expectEnd,
   fingerprint,
+  rotatingEtcd,
   runProgram,
   type TestCluster,
   type TestNode,
@@ -16,7 +16,10 @@ import {
 import { hasRelease, releasedPrograms } from '../support/releases.js';
 
 let cluster: TestCluster;
-const options = { version: askedOr('3.6.18'), healing: '{ watch: 1s, hold: 1s, removed: 1s, stopped: 1s }' };
+const options = {
+  version: rotatingEtcd('3.6.18'),
+  healing: '{ watch: 1s, hold: 1s, removed: 1s, stopped: 1s }',
+};
 const path = (name: string) => join(cluster.dir, name);
 const sealed = (file: string) => [path(file), '--passphrase-file', path('passphrase')];
 

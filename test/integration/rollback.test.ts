@@ -5,7 +5,6 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { freePorts } from '../support/ports.js';
 import { describeOutcome } from '../support/programs.js';
 import type { TestNode } from '../support/test-node.js';
-import { thorough } from '../support/thorough.js';
 import { waitFor } from '../support/wait.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
@@ -207,7 +206,7 @@ describe('three members', () => {
   });
 });
 
-describe.runIf(thorough)('five members', () => {
+describe('five members', () => {
   useCluster(5);
 
   test('two that have lost their addresses move together and keep their member IDs', async () => {

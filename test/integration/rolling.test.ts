@@ -3,11 +3,11 @@ import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
-  askedOr,
   describeOutcome,
   expectEnd,
   kill,
   mountSmall,
+  rotatingEtcd,
   type TestNode,
   waitFor,
 } from '../support/index.js';
@@ -23,7 +23,7 @@ describe('a running cluster of three', () => {
   let original: string;
 
   beforeAll(async () => {
-    world = await HealingWorld.start({ version: askedOr('3.5.30'), nodes: 3 });
+    world = await HealingWorld.start({ version: rotatingEtcd('3.5.30'), nodes: 3 });
     original = readFileSync(world.cluster.topologyFile, 'utf8');
     return () => world.close();
   });

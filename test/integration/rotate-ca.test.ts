@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readCertificate, splitCertificates } from '@etcd-agent/pki';
 import { beforeAll, expect, test } from 'vitest';
-import { askedOr, describeOutcome, expectEnd, runProgram, waitFor } from '../support/index.js';
+import { describeOutcome, expectEnd, rotatingEtcd, runProgram, waitFor } from '../support/index.js';
 import { expectNoRejections } from '../worlds/loopback/availability.js';
 import { type EtcdCredentials, etcdCredentials } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
@@ -12,7 +12,7 @@ import { Writer } from '../worlds/loopback/writer.js';
 let world: HealingWorld;
 
 beforeAll(async () => {
-  world = await HealingWorld.start({ version: askedOr('3.5.30') });
+  world = await HealingWorld.start({ version: rotatingEtcd('3.5.30') });
   return () => world.close();
 });
 

@@ -29,7 +29,6 @@ import {
   startS3Server,
 } from '../support/s3-server.js';
 import type { TestNode } from '../support/test-node.js';
-import { thoroughTest } from '../support/thorough.js';
 
 let s3: S3Server;
 let front: S3Front;
@@ -225,74 +224,68 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
     expect(twin.record()).toBeUndefined();
   });
 
-  thoroughTest(
-    'an unusable bucket does not block an unrelated change, and apply --converge rotates credentials',
-    async () => {
-      front.fault = 'skew';
-      await apply(6, '--dry-run');
-      cluster.writeTopology(topologyOf(cluster, {}, '2h'));
-      expect((await apply()).stderr).toContain('warning');
-      expect(readFileSync(credentialsOn(node), 'utf8')).toContain(s3.credentials.writeOnly.secretAccessKey);
-      front.fault = 'none';
-      await apply(0, '--converge');
-      expect(readFileSync(credentialsOn(node), 'utf8')).toContain(s3.credentials.full.secretAccessKey);
-      expect((await apply(0, '--converge')).document).toMatchObject({ changed: false });
-    },
-  );
+  test('an unusable bucket does not block an unrelated change, and apply --converge rotates credentials', async () => {
+    front.fault = 'skew';
+    await apply(6, '--dry-run');
+    cluster.writeTopology(topologyOf(cluster, {}, '2h'));
+    expect((await apply()).stderr).toContain('warning');
+    expect(readFileSync(credentialsOn(node), 'utf8')).toContain(s3.credentials.writeOnly.secretAccessKey);
+    front.fault = 'none';
+    await apply(0, '--converge');
+    expect(readFileSync(credentialsOn(node), 'utf8')).toContain(s3.credentials.full.secretAccessKey);
+    expect((await apply(0, '--converge')).document).toMatchObject({ changed: false });
+  });
 
-  thoroughTest(
-    'a cluster that uses a proxy gives added and reinstalled nodes the credentials, and heals while the bucket hangs',
-    async (context) => {
-      const proxy = await startProxy({ auth: 'user:proxy-password' });
-      context.onTestFinished(() => proxy.stop());
-      const three = await clusterOf(context, { name: 'three' });
-      const credentialsFile = join(three.dir, 'credentials');
-      writeFileSync(
-        credentialsFile,
-        credentialsText({ ...s3.credentials.full, proxyAuth: 'user:proxy-password' }),
-      );
-      const topology = topologyOf(three, { proxy: proxy.url, credentialsFile });
-      three.writeTopology(topology);
-      await three.prepare(2);
-      await three.must(['bootstrap', '--yes']);
-      const added = three.nodes[2]!;
-      three.writeTopology(topology);
-      await three.must(['apply', '-f', three.topologyFile, '--yes']);
-      await three.giveTokens([added.name]);
-      await added.startAgent();
-      await three.must(['bootstrap', '--yes'], { timeoutMs: waitMs });
-      expect(existsSync(credentialsOn(added))).toBe(true);
+  test('a cluster that uses a proxy gives added and reinstalled nodes the credentials, and heals while the bucket hangs', async (context) => {
+    const proxy = await startProxy({ auth: 'user:proxy-password' });
+    context.onTestFinished(() => proxy.stop());
+    const three = await clusterOf(context, { name: 'three' });
+    const credentialsFile = join(three.dir, 'credentials');
+    writeFileSync(
+      credentialsFile,
+      credentialsText({ ...s3.credentials.full, proxyAuth: 'user:proxy-password' }),
+    );
+    const topology = topologyOf(three, { proxy: proxy.url, credentialsFile });
+    three.writeTopology(topology);
+    await three.prepare(2);
+    await three.must(['bootstrap', '--yes']);
+    const added = three.nodes[2]!;
+    three.writeTopology(topology);
+    await three.must(['apply', '-f', three.topologyFile, '--yes']);
+    await three.giveTokens([added.name]);
+    await added.startAgent();
+    await three.must(['bootstrap', '--yes'], { timeoutMs: waitMs });
+    expect(existsSync(credentialsOn(added))).toBe(true);
 
-      await added.endAgent();
-      await added.killEtcd();
-      for (const path of [added.stateDir, added.dataDir, added.runDir]) rmSync(path, { recursive: true });
-      await added.keepJoinToken((await three.must(['token', added.name, '--replace'])).stdout);
-      await added.startAgent();
-      await three.must(['bootstrap', '--yes'], { timeoutMs: waitMs });
-      await waitFor(
-        'an upload',
-        async () => (await three.coordinator(['snapshot', 'upload', '--from', added.name])).code === 0,
-        waitMs,
-        1_000,
-      );
-      expect(proxy.requests).not.toEqual([]);
+    await added.endAgent();
+    await added.killEtcd();
+    for (const path of [added.stateDir, added.dataDir, added.runDir]) rmSync(path, { recursive: true });
+    await added.keepJoinToken((await three.must(['token', added.name, '--replace'])).stdout);
+    await added.startAgent();
+    await three.must(['bootstrap', '--yes'], { timeoutMs: waitMs });
+    await waitFor(
+      'an upload',
+      async () => (await three.coordinator(['snapshot', 'upload', '--from', added.name])).code === 0,
+      waitMs,
+      1_000,
+    );
+    expect(proxy.requests).not.toEqual([]);
 
-      front.fault = 'hang';
-      const command = three.startCoordinator(['snapshot', 'upload', '--from', added.name]);
-      const worker = await waitFor('the worker', () => workerOf(added), waitMs);
-      await added.killEtcd();
-      await waitFor(
-        'etcd to serve again',
-        async () => (await three.etcdctl(['get', 'key'], [added])).code === 0,
-        waitMs,
-      );
-      expect(commandLine(worker)).not.toBe('');
-      await added.endAgent();
-      await waitFor('the orphaned worker to exit', () => commandLine(worker) === '');
-      await command.ended;
-      front.fault = 'none';
-    },
-  );
+    front.fault = 'hang';
+    const command = three.startCoordinator(['snapshot', 'upload', '--from', added.name]);
+    const worker = await waitFor('the worker', () => workerOf(added), waitMs);
+    await added.killEtcd();
+    await waitFor(
+      'etcd to serve again',
+      async () => (await three.etcdctl(['get', 'key'], [added])).code === 0,
+      waitMs,
+    );
+    expect(commandLine(worker)).not.toBe('');
+    await added.endAgent();
+    await waitFor('the orphaned worker to exit', () => commandLine(worker) === '');
+    await command.ended;
+    front.fault = 'none';
+  });
 
   test("the secret appears only in the agent's key directory, and is deleted with the destination", async () => {
     const secrets = Object.values(s3.credentials).map(({ secretAccessKey }) => secretAccessKey);
@@ -314,7 +307,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
     expect(filesWithSecret()).toEqual([file('credentials')]);
   });
 
-  thoroughTest('state refresh recovers a destination that another copy of the state has added', async () => {
+  test('state refresh recovers a destination that another copy of the state has added', async () => {
     const stateDir = file('stale');
     execFileSync('cp', ['-a', cluster.stateDir, stateDir]);
     cluster.writeTopology(topologyOf(cluster));

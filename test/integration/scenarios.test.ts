@@ -1,5 +1,5 @@
 /**
- * What can happen to a cluster, as the simulation runs it too, with real etcds: in the thorough tests all scenarios that need no minutes.
+ * What can happen to a cluster, as the simulation runs it too, with real etcds: all scenarios that need no minutes.
  * The others have each of these faults in the heal- files. And what comes of repaired members whose etcd forgets that they vote.
  */
 import { readFileSync } from 'node:fs';
@@ -8,14 +8,20 @@ import { isDeepStrictEqual } from 'node:util';
 import { readBackend } from '@etcd-agent/etcd';
 import { beforeAll, expect, test } from 'vitest';
 import { scenarios } from '../scenarios/index.js';
-import { askedOr, describeOutcome, etcdBinaries, sleep, type TestNode, waitFor } from '../support/index.js';
-import { thorough } from '../support/thorough.js';
+import {
+  describeOutcome,
+  etcdBinaries,
+  requestedOr,
+  sleep,
+  type TestNode,
+  waitFor,
+} from '../support/index.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
 import { powerOff, wipe } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { isRunHere, runScenario } from '../worlds/loopback/run-scenario.js';
 
-const version = askedOr('3.5.16');
+const version = requestedOr('3.5.16');
 const here = scenarios.filter(isRunHere);
 let world: HealingWorld;
 
@@ -28,7 +34,7 @@ test('twenty of them', () => {
   expect(here.length).toBeGreaterThanOrEqual(20);
 });
 
-test.each(thorough ? here : [])('$name', (scenario) => runScenario(world, scenario));
+test.each(here)('$name', (scenario) => runScenario(world, scenario));
 
 // From here on the cluster is taken apart. Databases of 3.5.1 to 3.5.19 show a repaired member as a learner for ever.
 test('two intact disks of repaired members are to be started; no recovery that loses writes is offered', async () => {

@@ -22,7 +22,6 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { thorough } from '../support/thorough.js';
 
 interface Stored {
   readonly name: string;
@@ -94,7 +93,7 @@ test('status is degraded if no snapshot has succeeded after the grace period', a
   expect(outcome.stderr).toMatch(/next: .* snapshot list/);
 });
 
-test.runIf(thorough)('status gives the reason, and a topology change does not hide the failure', async () => {
+test('status gives the reason, and a topology change does not hide the failure', async () => {
   schedule('10s', '900000GiB');
   await cluster.must(['apply', '-f', cluster.topologyFile]);
   await waitFor(
@@ -195,7 +194,7 @@ test('fetch copies an overdue snapshot but exits with code 3', async () => {
   expect(await fetch(3)).toMatchObject({ file, copied: true, overdue: true });
 });
 
-test.runIf(thorough)('a full directory keeps its older copies', async (context) => {
+test('a full directory keeps its older copies', async (context) => {
   const disk = mountSmall(join(cluster.dir, 'small'), '1m', (why) => context.skip(why));
   try {
     const older = withOldTime(basename(file));
@@ -212,7 +211,7 @@ test.runIf(thorough)('a full directory keeps its older copies', async (context) 
   }
 });
 
-test.runIf(thorough)('verify accepts the name of a stored snapshot, but prefers a local file', async () => {
+test('verify accepts the name of a stored snapshot, but prefers a local file', async () => {
   for (const name of [stored.name, 'latest'])
     expect(await json(['snapshot', 'verify', name])).toMatchObject({
       path: `etcd0:${stored.name}`,

@@ -19,7 +19,6 @@ import {
   waitFor,
   workspace,
 } from '../support/index.js';
-import { thorough } from '../support/thorough.js';
 
 type Document = Record<string, unknown>;
 
@@ -178,7 +177,7 @@ describe.each([
   );
 
   // On booted hosts too.
-  test.runIf(thorough && nodes === 3)(
+  test.runIf(nodes === 3)(
     'agents take them in turns once they are told to, and keep as many as they are told',
     async () => {
       const { cluster } = saving;

@@ -13,7 +13,6 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
-import { thoroughTest } from '../support/thorough.js';
 
 async function started(context: TestContext, nodes = 1): Promise<TestCluster> {
   const cluster = await clusterOf(context, {
@@ -116,52 +115,49 @@ test('an expired agent CA is renewed, and the agent is enrolled again', async (c
   await followEnrolment(cluster, node, await pasteNext(await cluster.coordinator(['status'])));
 });
 
-thoroughTest(
-  'a host that missed a rotation, or only its last step, is brought up to date',
-  async (context) => {
-    const cluster = await started(context, 3);
-    const [missedFinish, missedAll] = [cluster.node('etcd1'), cluster.node('etcd2')];
-    const passphrase = join(cluster.dir, 'passphrase');
-    const sealed = [join(cluster.dir, 'export'), '--passphrase-file', passphrase];
-    writeFileSync(passphrase, 'correct horse battery staple\n');
-    await cluster.must(['state', 'export', ...sealed]);
-    await missedAll.endAgent();
-    await missedAll.killEtcd();
-    await cluster.must(['member', 'remove', missedAll.name, '--yes']);
-    await cluster.must(['certs', 'rotate-ca', '--yes']);
-    await cluster.must(['member', 'remove', missedFinish.name, '--yes']);
-    await missedFinish.endAgent();
-    expectEnd(await pasteNext(await cluster.must(['status']), '--yes'), 0);
+test('a host that missed a rotation, or only its last step, is brought up to date', async (context) => {
+  const cluster = await started(context, 3);
+  const [missedFinish, missedAll] = [cluster.node('etcd1'), cluster.node('etcd2')];
+  const passphrase = join(cluster.dir, 'passphrase');
+  const sealed = [join(cluster.dir, 'export'), '--passphrase-file', passphrase];
+  writeFileSync(passphrase, 'correct horse battery staple\n');
+  await cluster.must(['state', 'export', ...sealed]);
+  await missedAll.endAgent();
+  await missedAll.killEtcd();
+  await cluster.must(['member', 'remove', missedAll.name, '--yes']);
+  await cluster.must(['certs', 'rotate-ca', '--yes']);
+  await cluster.must(['member', 'remove', missedFinish.name, '--yes']);
+  await missedFinish.endAgent();
+  expectEnd(await pasteNext(await cluster.must(['status']), '--yes'), 0);
 
-    const stateDir = join(cluster.dir, 'imported');
-    for (const command of [['state', 'import', ...sealed], ['status']]) {
-      const outcome = await cluster.coordinator(command, { stateDir });
-      expect(/next: .*/.exec(outcome.stderr)?.[0]).toContain('after the CA change');
-      expect(output(outcome)).not.toMatch(/NO QUORUM| recover\b| token |state refresh/);
-    }
+  const stateDir = join(cluster.dir, 'imported');
+  for (const command of [['state', 'import', ...sealed], ['status']]) {
+    const outcome = await cluster.coordinator(command, { stateDir });
+    expect(/next: .*/.exec(outcome.stderr)?.[0]).toContain('after the CA change');
+    expect(output(outcome)).not.toMatch(/NO QUORUM| recover\b| token |state refresh/);
+  }
 
-    for (const command of [
-      ['client', 'app', '--out', join(cluster.dir, 'app')],
-      ['revoke', '--operator', '--yes'],
-    ])
-      expectEnd(await cluster.coordinator(['certs', ...command], { stateDir }), 6);
+  for (const command of [
+    ['client', 'app', '--out', join(cluster.dir, 'app')],
+    ['revoke', '--operator', '--yes'],
+  ])
+    expectEnd(await cluster.coordinator(['certs', ...command], { stateDir }), 6);
 
-    await cluster.startAgents();
-    // An agent that has just started declines the request, and rejoins by itself a moment later.
-    await cluster.coordinator(['member', 'replace', missedFinish.name, '--yes']);
-    const hasJoined = async () => (await cluster.coordinator(['status'])).stdout.includes('2 of 2 voters');
-    await waitFor('the member to rejoin', hasJoined, 90_000, 500);
-    const stale = await cluster.coordinator(['status']);
-    expect(stale.code).toBe(3);
-    expect(stale.stdout).toMatch(/etcd1: outdated CA bundle: .*etcd CA/);
-    expectEnd(await pasteNext(stale), 0);
-    expectEnd(await pasteNext(await cluster.must(['status']), '--yes'), 0);
-    expect(output(await cluster.must(['status']))).not.toMatch(
-      /outdated CA bundle|certs renew|--pending| recover/,
-    );
+  await cluster.startAgents();
+  // An agent that has just started declines the request, and rejoins by itself a moment later.
+  await cluster.coordinator(['member', 'replace', missedFinish.name, '--yes']);
+  const hasJoined = async () => (await cluster.coordinator(['status'])).stdout.includes('2 of 2 voters');
+  await waitFor('the member to rejoin', hasJoined, 90_000, 500);
+  const stale = await cluster.coordinator(['status']);
+  expect(stale.code).toBe(3);
+  expect(stale.stdout).toMatch(/etcd1: outdated CA bundle: .*etcd CA/);
+  expectEnd(await pasteNext(stale), 0);
+  expectEnd(await pasteNext(await cluster.must(['status']), '--yes'), 0);
+  expect(output(await cluster.must(['status']))).not.toMatch(
+    /outdated CA bundle|certs renew|--pending| recover/,
+  );
 
-    const refused = await cluster.coordinator(['member', 'replace', missedAll.name, '--yes']);
-    await followEnrolment(cluster, missedAll, refused);
-    expect((await cluster.must(['status'])).stdout).toContain('3 of 3 voters healthy');
-  },
-);
+  const refused = await cluster.coordinator(['member', 'replace', missedAll.name, '--yes']);
+  await followEnrolment(cluster, missedAll, refused);
+  expect((await cluster.must(['status'])).stdout).toContain('3 of 3 voters healthy');
+});

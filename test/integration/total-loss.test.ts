@@ -34,7 +34,6 @@ import {
 } from '../support/index.js';
 import { startS3Front } from '../support/s3-front.js';
 import { credentialsText, s3Missing, startS3Server } from '../support/s3-server.js';
-import { thorough } from '../support/thorough.js';
 
 const procedure = /^## Everything is lost$(.*?)^#/ms.exec(
   readFileSync(join(import.meta.dirname, '../../docs/recovery.md'), 'utf8'),
@@ -48,7 +47,7 @@ const untilHealthy = (cluster: TestCluster) =>
 
 const variants = [
   { name: 'new addresses', address: '127.0.0.2', auth: false },
-  ...(thorough ? [{ name: 'the same addresses, with authentication', address: undefined, auth: true }] : []),
+  { name: 'the same addresses, with authentication', address: undefined, auth: true },
 ];
 
 describe.skipIf(s3Missing)('with an S3 server', () => {
@@ -156,7 +155,7 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       expect(await stateBackups()).toHaveLength(3);
     });
 
-    test.runIf(thorough)('a hanging bucket delays a command only briefly', async () => {
+    test('a hanging bucket delays a command only briefly', async () => {
       front.fault = 'hang';
       expectEnd(await issue(old, 'late'), 0, 'backup state');
       front.fault = 'none';
@@ -306,7 +305,7 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       old = fresh;
     });
 
-    test.runIf(thorough)('after a rotation, new backups need the new recovery file', async () => {
+    test('after a rotation, new backups need the new recovery file', async () => {
       const second = join(safe, 'second');
       await old.must(['backup', 'init', '--rotate', '--recovery-file', second]);
       await old.must(['apply', '-f', old.topologyFile]);

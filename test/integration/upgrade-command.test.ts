@@ -13,7 +13,6 @@ import {
   tarOf,
   waitFor,
 } from '../support/index.js';
-import { sampled, thorough } from '../support/thorough.js';
 import { askV2 } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
@@ -25,8 +24,7 @@ const paths = (
   ] as const
 ).filter((path) => path.every((version) => etcdVersions.includes(version)));
 
-// upgrade-faults.test.ts also covers 3.4 to 3.5, and 3.6 back to 3.5.
-describe.each(sampled(paths, 2))('a cluster with etcd %s', (...path) => {
+describe.each(paths)('a cluster with etcd %s', (...path) => {
   let world: HealingWorld;
   let cluster: TestCluster;
   let text: string;
@@ -123,8 +121,8 @@ describe.each(sampled(paths, 2))('a cluster with etcd %s', (...path) => {
   });
 
   // Each time from the version after it.
-  for (const [at, version] of sampled([path[1], path[0]], 2).entries()) {
-    test.runIf(thorough && path[2] >= '3.6')(`turns round on its way back to etcd ${version}`, async () => {
+  for (const [at, version] of [path[1], path[0]].entries()) {
+    test.runIf(path[2] >= '3.6')(`turns round on its way back to etcd ${version}`, async () => {
       const former = path[2 - at]!;
       await goesHalfWayTo(version, former);
       await goesTo(former);

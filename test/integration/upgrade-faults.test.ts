@@ -12,7 +12,6 @@ import {
   waitFor,
 } from '../support/index.js';
 import { hasRelease, releasedPrograms } from '../support/releases.js';
-import { thorough } from '../support/thorough.js';
 import { changeMembers } from '../worlds/loopback/etcd-access.js';
 import { wipe } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
@@ -119,7 +118,7 @@ describe.runIf(has('3.5.16', '3.5.37', '3.6.18'))('from etcd 3.5 to 3.6 and back
   });
 });
 
-describe.runIf(thorough && has('3.5.37', '3.6.18') && hasRelease('9bfa68d'))(
+describe.runIf(has('3.5.37', '3.6.18') && hasRelease('9bfa68d'))(
   'with the agent of the previous release',
   () => {
     beforeAll(async () => start('3.5.37', '', (await releasedPrograms('9bfa68d')).agent));

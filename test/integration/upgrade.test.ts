@@ -15,14 +15,11 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { thorough } from '../support/thorough.js';
 import { askV2 } from '../worlds/loopback/etcd-access.js';
 
 const from = '3.4.23';
 /** As far as the set-up could get them. */
-const path = (['3.5.30', '3.6.18', '3.7.5'] as const)
-  .filter((version) => etcdVersions.includes(version))
-  .slice(0, thorough ? undefined : 1);
+const path = (['3.5.30', '3.6.18', '3.7.5'] as const).filter((version) => etcdVersions.includes(version));
 
 describe('a cluster that began with etcd 3.4', () => {
   let cluster: TestCluster;

@@ -13,17 +13,16 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import {
-  askedOr,
   describeOutcome,
   killAndWait,
   mountSmall,
+  rotatingEtcd,
   type SmallDisk,
   type TestCluster,
   type TestNode,
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { thoroughTest } from '../support/thorough.js';
 import { eventLines, journalOf, newestEvent, repairsOf } from '../worlds/loopback/agent-record.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
@@ -42,7 +41,7 @@ let spareEntry: unknown;
 describe.skipIf(process.getuid?.() !== 0 && process.env.CI === undefined)('walDir', () => {
   beforeAll(async () => {
     world = await HealingWorld.start({
-      version: askedOr('3.4.23'),
+      version: rotatingEtcd('3.4.23'),
       nodes: 4,
       begin: 3,
       arrange(created) {
@@ -155,13 +154,13 @@ describe.skipIf(process.getuid?.() !== 0 && process.env.CI === undefined)('walDi
     expect(await Promise.all(members.map((node) => world.memberId(node)))).toEqual(ids);
   });
 
-  thoroughTest('apply moves a WAL out of the data directory', async () => {
+  test('apply moves a WAL out of the data directory', async () => {
     await world.roundWithoutOutage(() => apply(0, { etcd1: diskOf(etcd1) }), { of: members });
     expect(walDirOn(etcd1)).toBe(diskOf(etcd1));
     await expectExit(0, 'status');
   });
 
-  thoroughTest('recover rebuilds the cluster from one member with a separate WAL', async () => {
+  test('recover rebuilds the cluster from one member with a separate WAL', async () => {
     await etcdctl(cluster, etcd0, ['put', 'key', 'last']);
     await cluster.killEverything();
     rmSync(homeOf(etcd1), { recursive: true });
@@ -173,7 +172,7 @@ describe.skipIf(process.getuid?.() !== 0 && process.env.CI === undefined)('walDi
     for (const node of members) expect(walDirOn(node)).toContain(diskOf(node));
   });
 
-  thoroughTest('a new node is refused until its WAL disk is mounted', async () => {
+  test('a new node is refused until its WAL disk is mounted', async () => {
     const topology = parse(storedTopology());
     topology.nodes.push(spareEntry);
     cluster.writeTopology(stringify(topology));
@@ -191,39 +190,36 @@ describe.skipIf(process.getuid?.() !== 0 && process.env.CI === undefined)('walDi
     expect(walDirOn(spare)).toBe(join(diskOf(spare), 'a'));
   });
 
-  thoroughTest(
-    'a single member gets a new WAL from --reset, and keeps its data when the WAL moves',
-    async () => {
-      const single = await testCluster({ nodes: 1 });
-      const node = single.nodes[0]!;
-      const setWalDir = (walDir: string) => {
-        const topology = parse(readFileSync(single.topologyFile, 'utf8'));
-        single.writeTopology(stringify({ ...topology, etcd: { ...topology.etcd, walDir } }));
-      };
-      mount(diskOf(node));
-      try {
-        setWalDir(diskOf(node));
-        await single.prepare();
-        await single.must(['bootstrap', '--yes']);
-        const first = homeOf(node);
-        // Only an unfinished bootstrap without a quorum can be reset.
-        await single.killEverything();
-        rmSync(join(first, 'wal'), { recursive: true });
-        await single.startAgents();
-        const unfinished = { ...single.record(), completedAt: undefined };
-        writeFileSync(join(single.stateDir, 'bootstrap.json'), JSON.stringify(unfinished));
-        await single.must(['bootstrap', '--reset', '--yes']);
-        expect(homeOf(node)).not.toBe(first);
-        await etcdctl(single, node, ['put', 'key', 'kept']);
-        setWalDir(join(diskOf(node), 'new'));
-        await single.must(['apply', '-f', single.topologyFile, '--yes']);
-        expect(walDirOn(node)).toBe(join(diskOf(node), 'new'));
-        expect(await etcdctl(single, node, ['get', 'key'])).toContain('kept');
-      } finally {
-        await single.killEverything();
-      }
-    },
-  );
+  test('a single member gets a new WAL from --reset, and keeps its data when the WAL moves', async () => {
+    const single = await testCluster({ nodes: 1 });
+    const node = single.nodes[0]!;
+    const setWalDir = (walDir: string) => {
+      const topology = parse(readFileSync(single.topologyFile, 'utf8'));
+      single.writeTopology(stringify({ ...topology, etcd: { ...topology.etcd, walDir } }));
+    };
+    mount(diskOf(node));
+    try {
+      setWalDir(diskOf(node));
+      await single.prepare();
+      await single.must(['bootstrap', '--yes']);
+      const first = homeOf(node);
+      // Only an unfinished bootstrap without a quorum can be reset.
+      await single.killEverything();
+      rmSync(join(first, 'wal'), { recursive: true });
+      await single.startAgents();
+      const unfinished = { ...single.record(), completedAt: undefined };
+      writeFileSync(join(single.stateDir, 'bootstrap.json'), JSON.stringify(unfinished));
+      await single.must(['bootstrap', '--reset', '--yes']);
+      expect(homeOf(node)).not.toBe(first);
+      await etcdctl(single, node, ['put', 'key', 'kept']);
+      setWalDir(join(diskOf(node), 'new'));
+      await single.must(['apply', '-f', single.topologyFile, '--yes']);
+      expect(walDirOn(node)).toBe(join(diskOf(node), 'new'));
+      expect(await etcdctl(single, node, ['get', 'key'])).toContain('kept');
+    } finally {
+      await single.killEverything();
+    }
+  });
 });
 
 function diskOf(node: TestNode): string {

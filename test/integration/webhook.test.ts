@@ -7,7 +7,6 @@ import { json } from 'node:stream/consumers';
 import { beforeAll, expect, test } from 'vitest';
 import { describeOutcome, type TestNode, waitFor } from '../support/index.js';
 import { listen, selfSignedCertificate, startProxy } from '../support/s3-front.js';
-import { thoroughTest } from '../support/thorough.js';
 import { eventLines } from '../worlds/loopback/agent-record.js';
 import { hang, powerOff, wipe } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
@@ -138,14 +137,11 @@ test('a wrong URL appears in status and events, and correcting it restarts no et
   expect(world.cluster.etcdPids()).toEqual(pids);
 });
 
-thoroughTest(
-  'a rolling restart sends nothing, even if a member is down for longer than the delay',
-  async () => {
-    await run(['restart', '--yes']);
-    expect((await run(['status'])).webhook.firing).toEqual([]);
-    expect(receiver.messages).toEqual([]);
-  },
-);
+test('a rolling restart sends nothing, even if a member is down for longer than the delay', async () => {
+  await run(['restart', '--yes']);
+  expect((await run(['status'])).webhook.firing).toEqual([]);
+  expect(receiver.messages).toEqual([]);
+});
 
 test('a lost quorum is reported under one key, and so is its end, also by a restarted agent', async () => {
   const [first, second, third] = nodes();
@@ -159,7 +155,7 @@ test('a lost quorum is reported under one key, and so is its end, also by a rest
   await received('test/quorumLost', 'resolved', first);
 });
 
-thoroughTest('both peers report a dead host under the same key', async () => {
+test('both peers report a dead host under the same key', async () => {
   const [first, second, third] = nodes();
   const key = `test/nodeUnreachable/${third.name}`;
   await waitFor(

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './programs.js';
+import { rotating } from './rotation.js';
 
 export interface EtcdBinaries {
   /** Where the set-up has it from. */
@@ -23,18 +24,31 @@ export type EtcdVersion = (typeof knownVersions)[number];
  */
 export const etcdVersions: readonly EtcdVersion[] = presentVersions();
 
-/**
- * The one that is asked for, as in `ETCD_AGENT_TEST_ETCD=3.3.25 npm run test:all -- heal-data`, or `version`, or the newest where that is
- * missing.
- */
-export function askedOr(version: EtcdVersion): EtcdVersion {
-  const asked = process.env.ETCD_AGENT_TEST_ETCD;
-  if (asked !== undefined) return versionAskedFor(asked);
+/** The version that odd rotations use in place of a test's own. */
+const alternates: Record<EtcdVersion, EtcdVersion> = {
+  '3.3.25': '3.5.37',
+  '3.4.23': '3.6.18',
+  '3.5.16': '3.6.18',
+  '3.5.30': '3.7.5',
+  '3.5.37': '3.7.5',
+  '3.6.18': '3.5.37',
+  '3.7.5': '3.6.18',
+};
+
+/** Selects the version of this rotation. A single version alternates with another minor version. */
+export function rotatingEtcd(first: EtcdVersion, ...others: EtcdVersion[]): EtcdVersion {
+  return requestedOr(rotating([first, ...(others.length > 0 ? others : [alternates[first]])]));
+}
+
+/** Returns `ETCD_AGENT_TEST_ETCD` if it is set, otherwise `version`, or the newest version if `version` is not installed. */
+export function requestedOr(version: EtcdVersion): EtcdVersion {
+  const requested = process.env.ETCD_AGENT_TEST_ETCD;
+  if (requested !== undefined) return versionAskedFor(requested);
   return etcdVersions.includes(version) ? version : etcdVersions.at(-1)!;
 }
 
-/** What most tests run: the newest that is there. */
-export const usualVersion = askedOr(etcdVersions.at(-1)!);
+/** The version for tests that do not depend on one. */
+export const usualVersion = rotatingEtcd(etcdVersions.at(-1)!);
 
 /** Throws, naming the command that gets them, where the binaries of `version` are not there. */
 export function etcdBinaries(version: EtcdVersion): EtcdBinaries {

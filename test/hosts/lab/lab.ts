@@ -2,9 +2,11 @@
  * Real hosts on one machine, three of them or five, as systemd containers with the runbook's addresses, and a place beside them for the
  * coordinator. Needs root on a Debian 12 whose kernel lets it: where it cannot be had, it says why.
  */
+
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { acquireLock, type FileLock, LockedError } from '@etcd-agent/platform';
+import { rotating } from '../../support/rotation.js';
 import { makeCgroups } from './cgroups.js';
 import { type CommandOptions, must, type Output, run, until } from './commands.js';
 import { type Equipment, fromCheckout, Host } from './host.js';
@@ -46,17 +48,17 @@ export interface LabOptions {
   readonly names?: readonly HostName[];
   /** What each host has when it is first switched on: this checkout, if not said. */
   readonly equip?: (name: HostName) => Equipment;
-  /** Of every host whose equipment does not name one; Debian 12, if not said. `ETCD_AGENT_TEST_DEBIAN` wins over it. */
+  /** Pins the Debian release of hosts whose equipment names none. By default, the release rotates. */
   readonly release?: Release;
 }
 
-/** Set by `npm run test:thorough`, which runs every file on each release. */
-const releaseOfRun = process.env.ETCD_AGENT_TEST_DEBIAN as Release | undefined;
+const releaseOfRun =
+  (process.env.ETCD_AGENT_TEST_DEBIAN as Release | undefined) ?? rotating<Release>(['bookworm', 'trixie']);
 
 /** Boots hosts, `prepare` having been called on each before it was first switched on. */
 export async function openLab(
   prepare: (host: Host) => void,
-  { names = hostNames, equip = () => fromCheckout, release = 'bookworm' }: LabOptions = {},
+  { names = hostNames, equip = () => fromCheckout, release = releaseOfRun }: LabOptions = {},
 ): Promise<LabOpening> {
   const lacking = whatLacks();
   if (lacking !== undefined) return { kind: 'unable', why: lacking };
@@ -65,7 +67,7 @@ export async function openLab(
   let lab: Lab | undefined;
   try {
     await oneAtATime('tools', installTools);
-    lab = new Lab(lock, equip, releaseOfRun ?? release);
+    lab = new Lab(lock, equip, release);
     await removeLeftovers(bay).catch((cause: Error) => {
       const next = `next: look at what uses ${runDir}, at ip netns list and at /proc/mounts`;
       throw new LabFault(`an earlier run of the lab cannot be removed: ${cause.message}\n${next}`, { cause });

@@ -3,7 +3,6 @@
  * reason, which is a failure where CI is set.
  */
 import { afterAll, afterEach, beforeEach, test } from 'vitest';
-import { thorough } from '../../support/thorough.js';
 import type { Host } from './host.js';
 import { type Lab, type LabOptions, openLab } from './lab.js';
 
@@ -24,12 +23,6 @@ export async function story(
     broken ||= task.result?.state === 'fail';
   });
   tell(lab);
-}
-
-/** A story that runs only in `npm run test:thorough`. */
-export async function thoroughStory(...args: Parameters<typeof story>): Promise<void> {
-  if (thorough) await story(...args);
-  else test.skip('runs in test:thorough', () => {});
 }
 
 function skipped(why: string): void {

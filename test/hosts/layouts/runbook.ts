@@ -2,9 +2,10 @@
  * A cluster built by hand from a CentOS 7 runbook: one cfssl certificate for all members and clients, the CA key on
  * every host, and a plaintext port on localhost. It runs etcd 3.3, the oldest version that an agent manages.
  */
+
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { thorough } from '../../support/thorough.js';
+import { rotating } from '../../support/rotation.js';
 import { must } from '../lab/commands.js';
 import type { Host } from '../lab/host.js';
 import { checkout } from '../lab/places.js';
@@ -90,12 +91,12 @@ ${tls('ETCD_PEER')}
   return { admin: client, application: client, dataDirs: ['/var/lib/etcd/default.etcd'] };
 };
 
-/** Only the thorough run uses the runbook's 4096-bit RSA keys, which are slow to generate. */
+/** The runbook's 4096-bit RSA keys are slow to generate, so every other rotation uses ECDSA. */
 async function createCertificates(): Promise<void> {
   mkdirSync(pkiDir, { recursive: true });
   for (const name of ['etcd-root-ca-csr.json', 'etcd-csr.json', 'etcd-gencert.json']) {
     const json = JSON.parse(readFileSync(join(checkout, 'packages/pki/src/testdata', name), 'utf8'));
-    if ('key' in json && !thorough) json.key = { algo: 'ecdsa', size: 256 };
+    if ('key' in json && rotating(['ecdsa', 'rsa']) === 'ecdsa') json.key = { algo: 'ecdsa', size: 256 };
     writeFileSync(join(pkiDir, name), JSON.stringify(json));
   }
   const script = `cd "$0"; PATH=$1:$PATH

@@ -2,7 +2,6 @@
 import type { Host } from '../../hosts/lab/host.js';
 import { cut, mend } from '../../hosts/lab/partition.js';
 import type { Fault, FaultKind, Scenario, Target } from '../../scenarios/scenario.js';
-import { thorough } from '../../support/thorough.js';
 import {
   copyDisk,
   killAgent,
@@ -40,16 +39,6 @@ const toldElsewhere = [
   'the last writes are on a disk that comes back older and on a host that comes back last: nothing is lost',
   // Of minutes, which are seconds here.
   'the last writes are on a disk that comes back older and, late, on a host that comes back after one that was away: nothing is lost',
-];
-
-/** `test/hosts/rounds.test.ts` makes the same faults, on five hosts. */
-const toldLikewise = [
-  'a host without power for a minute comes back by itself',
-  'a host that comes back with an older disk joins again and loses no write',
-  'a host that was installed anew takes the place of its former member',
-  'a silent host is not removed and is back by itself',
-  'a host that hears and is not heard is not repaired, and is well when the network is',
-  'a host that loses power 3500 ms after the data is gone resumes its repair',
 ];
 
 type Running = {
@@ -101,7 +90,6 @@ export function isRunHere({ name, faults, ends }: Scenario): boolean {
   return (
     ends.kind === 'healed' &&
     !toldElsewhere.includes(name) &&
-    (thorough || !toldLikewise.includes(name)) &&
     faults.every(({ fault }) => fault.kind in makers) &&
     faults.some(({ fault }) => ofHosts.includes(fault.kind)) &&
     !(isRepair && cutMs !== undefined && !midRepairMs.includes(cutMs))

@@ -5,7 +5,6 @@
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { type EtcdVersion, sleep, type TestNode, waitFor } from '../../support/index.js';
-import { thorough } from '../../support/thorough.js';
 import { eventLines, newestEvent, repairsOf } from './agent-record.js';
 import { askEtcd, changeMembers, etcdctl, raiseAlarm } from './etcd-access.js';
 import {
@@ -116,14 +115,12 @@ export function tellDataRows(version: EtcdVersion, { swapped = false }: RowOptio
 
   row(
     'dbDamaged',
-    (role) => `a ${role} with a cut-off database joins again${thorough ? '; without a data dir, too' : ''}`,
+    (role) => `a ${role} with a cut-off database joins again; without a data dir, too`,
     async (role) => {
       const [cutOff, gone] = await cast(role);
       const ids = await Promise.all([cutOff, gone].map((node) => world.memberId(node)));
       await world.round(() => truncateDb(cutOff), { repaired: [cutOff] });
       world.expectRepaired(cutOff, 'rejoinCorrupt', ids[0]!);
-      // Much the same as one that is killed and wiped.
-      if (!thorough) return;
       if (role === 'follower') await world.makeLeader(gone);
       await world.round(() => removeDataDir(gone), { repaired: [gone] });
       world.expectRepaired(gone, /^rejoin(DataGone|Corrupt)$/, ids[1]!);
@@ -141,15 +138,12 @@ export function tellDataRows(version: EtcdVersion, { swapped = false }: RowOptio
     },
   );
 
-  // An older server does not tell of its alarms, and is asked once a minute: elsewhere the same is over in seconds.
-  if (thorough || version !== '3.3.25') {
-    row(
-      'different',
-      (role) => `a ${role} whose store differs joins again, and the alarm goes`,
-      async (role) => replaceDifferent(world, role, await cast(role)),
-      300_000,
-    );
-  }
+  row(
+    'different',
+    (role) => `a ${role} whose store differs joins again, and the alarm goes`,
+    async (role) => replaceDifferent(world, role, await cast(role)),
+    300_000,
+  );
 
   row(
     'rolledBack',

@@ -4,7 +4,6 @@
  */
 import { beforeAll, expect, test } from 'vitest';
 import { type EtcdVersion, sleep, type TestNode, waitFor } from '../../support/index.js';
-import { thoroughTest } from '../../support/thorough.js';
 import { eventLines, newestEvent, repairsOf } from './agent-record.js';
 import { hang, wipe } from './faults.js';
 import { HealingWorld } from './healing-world.js';
@@ -18,7 +17,7 @@ export function tellFiveRows(version: EtcdVersion): void {
     return () => world.close();
   });
 
-  thoroughTest('two that are wiped at once, one of them leading, both join again', async () => {
+  test('two that are wiped at once, one of them leading, both join again', async () => {
     const [first, second] = world.nodes as [TestNode, TestNode];
     await world.makeLeader(second);
     const ids = await Promise.all([first, second].map((node) => world.memberId(node)));
@@ -33,7 +32,7 @@ export function tellFiveRows(version: EtcdVersion): void {
   });
 
   if (version === '3.5.30') {
-    thoroughTest('two that are wiped one second apart both join again', async () => {
+    test('two that are wiped one second apart both join again', async () => {
       const [first, second] = world.nodes as [TestNode, TestNode];
       await world.round(
         async () => {

@@ -1,10 +1,9 @@
 /**
  * A repair whose agent, etcd or both are killed at any step goes on from there. The coordinator is not needed: nothing of it
- * runs while the cluster heals. `ETCD_AGENT_TEST_SEEDS=3,4,5 npm run test:thorough -- heal-interrupted` strikes at other random moments.
+ * runs while the cluster heals. `ETCD_AGENT_TEST_SEEDS=3,4,5 npm run test:all -- heal-interrupted` strikes at other random moments.
  */
 import { beforeAll, expect, test } from 'vitest';
 import { type EtcdVersion, seeded } from '../../support/index.js';
-import { sampled } from '../../support/thorough.js';
 import { wipe } from './faults.js';
 import { HealingWorld } from './healing-world.js';
 import { strikeAtEveryStage, strikeAtRandom, type Victim } from './strikes.js';
@@ -20,7 +19,7 @@ export function tellInterruptedRows(version: EtcdVersion): void {
     return () => world.close();
   });
 
-  test.each(sampled(everyVictim, everyVictim.length))(
+  test.each(everyVictim)(
     'a leader without data, %s killed at every stage of its repair: one entry, one etcd, nothing lost',
     async (victim) => {
       const leader = world.nodes[1]!;

@@ -21,8 +21,7 @@ import {
   waitFor,
 } from '../../support/index.js';
 
-/** `apart`: the members are taken away in the end, one by one. */
-export function tellMainJob(version: EtcdVersion, { apart }: { readonly apart: boolean }): void {
+export function tellMainJob(version: EtcdVersion): void {
   let cluster: TestCluster;
   let bootstrapped: Outcome;
 
@@ -178,7 +177,7 @@ export function tellMainJob(version: EtcdVersion, { apart }: { readonly apart: b
   });
 
   // Last: it takes the cluster apart.
-  test.runIf(apart)('status and health end with 0, 3, 4 and 5 as agents and members go', async () => {
+  test('status and health end with 0, 3, 4 and 5 as agents and members go', async () => {
     const [first, second, third] = cluster.nodes;
     await ends({ status: 0, health: 0 });
     await first!.endAgent();

@@ -18,7 +18,6 @@ import {
   type TestNode,
   waitFor,
 } from '../../support/index.js';
-import { thoroughTest } from '../../support/thorough.js';
 import { eventLines, newestEvent, repairsOf } from './agent-record.js';
 import { replaceDifferent } from './data-rows.js';
 import { askEtcd, changeMembers, etcdctl, raiseAlarm } from './etcd-access.js';
@@ -42,7 +41,7 @@ export function tellProcessRows(version: EtcdVersion): void {
     });
   });
 
-  thoroughTest('all etcds and agents killed at once: with the agents back, the cluster is back', async () => {
+  test('all etcds and agents killed at once: with the agents back, the cluster is back', async () => {
     await untouched(async () => {
       await Promise.all(world.nodes.map(powerOff));
       await Promise.all(world.nodes.map((node) => node.startAgent()));
@@ -79,7 +78,7 @@ export function tellProcessRows(version: EtcdVersion): void {
     });
   }
 
-  thoroughTest('a lost /etc/etcd is written again as it was', async () => {
+  test('a lost /etc/etcd is written again as it was', async () => {
     const node = world.nodes[0]!;
     const names = ['etcd.conf', 'etcd.pem', 'etcd-key.pem', 'etcd-root-ca.pem', 'peer.pem', 'peer-key.pem'];
     const read = () => names.map((name) => node.read('etc', name));

@@ -15,7 +15,6 @@ import {
   type Running,
   type TestNode,
 } from '../../support/index.js';
-import { thoroughTest } from '../../support/thorough.js';
 import { etcdctl } from './etcd-access.js';
 import { flipInWal } from './faults.js';
 import { HealingWorld } from './healing-world.js';
@@ -271,25 +270,22 @@ export function tellRestoreRows(version: EtcdVersion): void {
     expect(await world().keys()).toBe(ofLater);
   });
 
-  thoroughTest(
-    'an agent killed at every step of a restore, and its etcd at the last: run again it goes on',
-    async () => {
-      let turn = 0;
-      await world().killedAt(
-        ['restore', world().file, '--yes', '--confirm', 'test'],
-        restorePhases,
-        async () => {
-          const node = world().nodes[turn % world().nodes.length]!;
-          turn += 1;
-          await node.endAgent();
-          for (const pid of turn % 2 === 0 ? node.etcdPids() : []) kill(pid, 'SIGKILL');
-          await node.startAgent();
-        },
-      );
-      await world().settled();
-      expect(await world().keys()).toBe(ofSnapshot);
-    },
-  );
+  test('an agent killed at every step of a restore, and its etcd at the last: run again it goes on', async () => {
+    let turn = 0;
+    await world().killedAt(
+      ['restore', world().file, '--yes', '--confirm', 'test'],
+      restorePhases,
+      async () => {
+        const node = world().nodes[turn % world().nodes.length]!;
+        turn += 1;
+        await node.endAgent();
+        for (const pid of turn % 2 === 0 ? node.etcdPids() : []) kill(pid, 'SIGKILL');
+        await node.startAgent();
+      },
+    );
+    await world().settled();
+    expect(await world().keys()).toBe(ofSnapshot);
+  });
 
   test('a restore that was cut short is taken back; a member whose former data is damaged by then is left to its repair', async () => {
     const former = world().cluster.record()!.clusterId;

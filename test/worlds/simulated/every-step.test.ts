@@ -2,8 +2,9 @@
  * A repair is struck at each of its steps: the agent is killed, the host loses power, etcd is killed, right after every act,
  * half way through it, and before it. Whenever that is, the node is repaired in the end, and nothing is lost meanwhile.
  */
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { sampled } from '../../support/thorough.js';
+import { rotatingSample } from '../../support/rotation.js';
 import { type Repair, runRepair } from './run-repair.js';
 import type { ClusterOptions } from './sim-cluster.js';
 import { type Strike, strikesAt } from './strikes.js';
@@ -88,7 +89,7 @@ async function failuresOf(
 ): Promise<string[]> {
   const undisturbed = await runRepair(repair, undefined, parts);
   expect(undisturbed.breaches).toEqual([]);
-  const strikes = sampled(strikesAt(undisturbed.steps), stride);
+  const strikes = rotatingSample(strikesAt(undisturbed.steps), stride);
   const failed: string[] = [];
   for (const strike of strikes) {
     const { breaches, steps, log } = await runRepair(repair, strike, parts);

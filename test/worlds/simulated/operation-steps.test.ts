@@ -3,8 +3,9 @@
  * after every change of a file and every start and stop of etcd, half way through it, and before it; the coordinator ends as it sends a
  * call, as an answer comes, and as it has written down what it does. Run again it ends well, and nothing is lost.
  */
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { sampled } from '../../support/thorough.js';
+import { rotatingSample } from '../../support/rotation.js';
 import { type Blow, type Operation, type OperationVerdict, runOperation } from './run-operation.js';
 import { type Strike, strikesAt } from './strikes.js';
 
@@ -16,10 +17,10 @@ interface Struck extends Operation {
 const operations: readonly Struck[] = [
   { kind: 'restore', version: '3.5.30', flavour: 'systemd', stride: 1 },
   { kind: 'restore', version: '3.3.25', flavour: 'process', stride: 12 },
-  { kind: 'undo', version: '3.4.23', flavour: 'systemd', stride: 8 },
+  { kind: 'undo', version: '3.4.23', flavour: 'systemd', stride: 6 },
 ];
 /** An agent is killed after each step. What loses power there, and what falls before a step, is much the same: every so many-th. */
-const likeStride = 8;
+const likeStride = 6;
 
 /** Of the log of a failure. */
 const logLinesMax = 80;
@@ -43,7 +44,7 @@ describe('struck at any step, an operation is gone on with and ends well', () =>
       expect(undisturbed.breaches).toEqual([]);
       const blows = blowsAt(undisturbed);
       const failed: string[] = [];
-      for (const blow of sampled(blows, each.stride)) {
+      for (const blow of rotatingSample(blows, each.stride)) {
         const { breaches, log } = await runOperation(each, blow);
         const what =
           blow.victim === 'coordinator'
@@ -65,7 +66,7 @@ function blowsAt({ steps, commandSteps }: OperationVerdict): Blow[] {
   const isFirst = ({ victim, moment }: Strike) => victim === 'agent' && moment !== 'before';
   return [
     ...strikes.filter(isFirst),
-    ...sampled(
+    ...rotatingSample(
       strikes.filter((strike) => !isFirst(strike)),
       likeStride,
     ),

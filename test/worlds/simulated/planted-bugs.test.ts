@@ -1,6 +1,5 @@
 /** A bug that is planted into healing is found by the simulation: that it finds none otherwise says something. */
 import { describe, expect, it } from 'vitest';
-import { thorough } from '../../support/thorough.js';
 import { changePlants } from './change-plants.js';
 import { failuresOf } from './expect-none.js';
 import { scenarioPlantJobs, seedJobs } from './jobs.js';
@@ -17,19 +16,17 @@ const plantedFrom: Readonly<Record<string, number>> = {
   rolledBackStarted: 240,
   topologyAsInitialCluster: 55,
 };
-/** Finding these takes dozens of seeds each, so only `npm run test:thorough` looks for them. */
-const rare = ['lockTrusted', 'topologyAsInitialCluster', 'learnersForOldMembers', 'formerPlaceForgotten'];
 
 describe('a bug that is planted is found', () => {
-  it.each(
-    [...Object.keys(plants), ...Object.keys(changePlants)].filter(
-      (plant) => thorough || !rare.includes(plant),
-    ),
-  )('%s', { timeout: 20 * minutes }, async (plant) => {
-    const kind = plant in changePlants ? operatedBy.changes : '';
-    const { failed } = await failuresOf(seedJobs(plantedFrom[plant] ?? 1, plantedSeedsMax, plant, kind), 1);
-    expect(failed[0]?.failures[0], `no seed of ${plantedSeedsMax} failed`).toMatch(/^I\d+ at /);
-  });
+  it.each([...Object.keys(plants), ...Object.keys(changePlants)])(
+    '%s',
+    { timeout: 20 * minutes },
+    async (plant) => {
+      const kind = plant in changePlants ? operatedBy.changes : '';
+      const { failed } = await failuresOf(seedJobs(plantedFrom[plant] ?? 1, plantedSeedsMax, plant, kind), 1);
+      expect(failed[0]?.failures[0], `no seed of ${plantedSeedsMax} failed`).toMatch(/^I\d+ at /);
+    },
+  );
 
   it('in each guard of automatic maintenance', { timeout: 20 * minutes }, async () => {
     const entries = Object.entries(maintenancePlants);

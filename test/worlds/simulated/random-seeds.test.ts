@@ -4,13 +4,12 @@
  */
 import { randomInt } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { thorough } from '../../support/thorough.js';
 import { failuresMax, failuresOf, sayFailures } from './expect-none.js';
 import { seedJobs } from './jobs.js';
 import { maintenanceSeed, operatedBy } from './run-seed.js';
 
 const minuteMs = 60_000;
-const atMostMs = (thorough ? 30 : 3) * minuteMs;
+const atMostMs = 3 * minuteMs;
 const seedsMax = 2_000;
 /** Seeds that restore the whole cluster take longer: one for so many others. */
 const restoresEvery = 50;

@@ -5,7 +5,6 @@
  */
 import { describe, expect, it } from 'vitest';
 import { scenarios } from '../../scenarios/index.js';
-import { thorough } from '../../support/thorough.js';
 import { expectNone } from './expect-none.js';
 import { pairJobs, scenarioJobs, seedJobs } from './jobs.js';
 import { maintenanceSeed, operatedBy } from './run-seed.js';
@@ -20,7 +19,7 @@ const sleepyRestart = 3_335;
 /** Two members are replaced without a lock, and a change of the leader comes in between. */
 const withoutLock = 137_151_630;
 /** `npm run sim -- --maintenance` runs any number. */
-const maintenanceSeeds = thorough ? 500 : 15;
+const maintenanceSeeds = 15;
 const minutes = 60_000;
 
 describe('whatever happens to a cluster', () => {
@@ -45,7 +44,7 @@ describe('a condition and a missing part at once', () => {
   it('writes return during every modelled pair of faults, and none is lost', {
     timeout: 40 * minutes,
   }, async () => {
-    await expectNone(pairJobs(1, thorough ? 20 : 1));
+    await expectNone(pairJobs(1, 1));
   });
 });
 
@@ -54,8 +53,9 @@ describe('scenarios', () => {
     expect(new Set(scenarios.map(({ name }) => name)).size).toBe(scenarios.length);
   });
 
-  const versions = thorough ? 'with each version of etcd' : 'versions of etcd in turn';
-  it(`all ${scenarios.length} end as they must, ${versions}`, { timeout: 40 * minutes }, async () => {
-    await expectNone(scenarioJobs(thorough ? 'all' : 'once'));
+  it(`all ${scenarios.length} end as they must, versions of etcd in turn`, {
+    timeout: 40 * minutes,
+  }, async () => {
+    await expectNone(scenarioJobs('once'));
   });
 });
