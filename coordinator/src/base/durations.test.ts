@@ -17,11 +17,12 @@ describe('a duration', () => {
     ['10 s', 10_000],
   ])('%s is %d ms', (text, ms) => expect(parseDuration(text)).toBe(ms));
 
-  it.each(['', '10', 's', '-1s', '1,5h', '1h30', '10S', '1M', '1y', '9999999999999s'])('%j is none', (text) =>
-    expect(parseDuration(text)).toBeUndefined(),
+  it.each(['', '10', 's', '-1s', '1,5h', '1h30', '10S', '1M', '1y', '9999999999999s'])(
+    '%j is invalid',
+    (text) => expect(parseDuration(text)).toBeUndefined(),
   );
 
-  it('reads back as exactly what it was', () => {
+  it('round-trips through formatting and parsing', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 999_999_999 }), (ms) => {
         expect(parseDuration(durationText(ms))).toBe(ms);
@@ -38,5 +39,5 @@ describe('a duration', () => {
     [120_000, '2m'],
     [7_200_000, '2h'],
     [172_800_000, '2d'],
-  ])('%d ms are told as %s', (ms, text) => expect(ageText(ms)).toBe(text));
+  ])('of %d ms is formatted as the age %s', (ms, text) => expect(ageText(ms)).toBe(text));
 });

@@ -13,7 +13,7 @@ const [n0, n1] = nodeAddresses(2) as [
   ReturnType<typeof nodeAddresses>[number],
 ];
 
-it('exit codes never change their meaning', () => {
+it('exit codes are stable', () => {
   expect(exitCodes).toEqual({
     ok: 0,
     failed: 1,
@@ -28,7 +28,7 @@ it('exit codes never change their meaning', () => {
   });
 });
 
-describe('an error on the way to a node', () => {
+describe('a failed request to a node', () => {
   const refusedPort = new DialError(
     'connect',
     'connect ECONNREFUSED 10.0.0.10:2400',
@@ -36,18 +36,18 @@ describe('an error on the way to a node', () => {
     'ECONNREFUSED',
   );
   it.each([
-    ['a port nobody listens on', refusedPort, 5, /not running/],
+    ['a closed port', refusedPort, 5, /not running/],
     [
       'a host that is down',
       new DialError('connect', 'EHOSTUNREACH', undefined, 'EHOSTUNREACH'),
       5,
       /host is down/,
     ],
-    ['a silent host', new DialError('timeout', 'Opening handshake has timed out'), 5, /host is down/],
-    ['a certificate of nobody here', new DialError('tls', 'self-signed certificate'), 7, /intercepted/],
+    ['a handshake timeout', new DialError('timeout', 'Opening handshake has timed out'), 5, /host is down/],
+    ['an untrusted certificate', new DialError('tls', 'self-signed certificate'), 7, /intercepted/],
     ['another node at its address', new DialError('identity', 'it is agent n1'), 7, /intercepted/],
     [
-      'a door closed to us',
+      'an agent that rejects the client certificate',
       new DialError('refused', 'not of this agent CA', 401),
       7,
       /different state directory/,
@@ -58,12 +58,12 @@ describe('an error on the way to a node', () => {
       7,
       /clock.*not yet valid/,
     ],
-    ['a link that broke', new LinkError('closed', 'the link was closed'), 5, /went down/],
+    ['a closed link', new LinkError('closed', 'the link was closed'), 5, /went down/],
     ['a refusal', new Fault('refused', 'data is still there', 'move it'), 6, undefined],
-    ['an older generation', new Fault('staleGeneration', 'generation 1 is older than 2'), 6, undefined],
-    ['a disk that is full', new Fault('failed', 'ENOSPC: no space left on device'), 1, undefined],
-    ['something nobody expected', new Error('boom'), 1, undefined],
-  ])('such as %s names the node and its address and has the right exit code', (_what, error, exit, cause) => {
+    ['a stale generation', new Fault('staleGeneration', 'generation 1 is older than 2'), 6, undefined],
+    ['a full disk', new Fault('failed', 'ENOSPC: no space left on device'), 1, undefined],
+    ['an unexpected error', new Error('boom'), 1, undefined],
+  ])('reports the node, its address and the right exit code for %s', (_what, error, exit, cause) => {
     const { exitCode, parts } = nodeFailure(n0, error);
     expect(exitCode).toBe(exit);
     expect(parts.where).toEqual(['n0 (10.0.0.10 port 2400)']);
@@ -71,11 +71,11 @@ describe('an error on the way to a node', () => {
     if (cause !== undefined) expect(parts.cause).toMatch(cause);
   });
 
-  it('keeps the hint of the agent as the next step', () => {
+  it("uses the agent's hint as the next step", () => {
     expect(nodeFailure(n0, new Fault('refused', 'no', 'do this')).parts.next).toBe('do this');
   });
 
-  it('of several nodes tells all of them, under the gravest code', () => {
+  it('lists every failed node and uses the most severe exit code', () => {
     const failure = combineNodeFailures([
       { nodeAddress: n0, failure: nodeFailure(n0, refusedPort) },
       { nodeAddress: n1, failure: nodeFailure(n1, new DialError('identity', 'it is agent n7')) },
@@ -87,8 +87,8 @@ describe('an error on the way to a node', () => {
   });
 });
 
-describe('an error as it is shown', () => {
-  it('says what, where, why and what next, a line each', () => {
+describe('error output', () => {
+  it('prints the error, location, cause and next step on separate lines', () => {
     const { text, exitCode } = showFailure(
       new Failure({
         exit: 'refused',
@@ -104,7 +104,7 @@ describe('an error as it is shown', () => {
     );
   });
 
-  it('that nobody foresaw has no stack, and says how to get one', () => {
+  it('omits the stack trace of an unexpected error and explains how to get it', () => {
     const { text, exitCode } = showFailure(new TypeError('x is undefined'));
     expect(exitCode).toBe(1);
     expect(text).toBe(

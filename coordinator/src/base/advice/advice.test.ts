@@ -22,7 +22,7 @@ const names = [
   ...(Object.keys(situationAdvice) as (keyof typeof situationAdvice)[]),
 ];
 
-describe('a situation has a cause, and commands that can be typed', () => {
+describe('advice for a situation has a cause and valid commands', () => {
   it.each(names)('%s', (name) => {
     const { cause, next } = adviceOn(name, about);
     expect(cause).toMatch(/[^.\s]$/);
@@ -101,7 +101,7 @@ type UnionToIntersection<U> = (U extends unknown ? (each: U) => void : never) ex
   ? I
   : never;
 
-describe('a refusal names a next step, and each command in it can be typed', () => {
+describe('a refusal has a next step with valid commands', () => {
   beforeEach(() => setCommandArgs(['recover']));
   afterEach(() => setCommandArgs([]));
 
@@ -119,8 +119,8 @@ describe('a refusal names a next step, and each command in it can be typed', () 
   });
 });
 
-describe('what an agent waits for', () => {
-  it('is advised on by its cause, and by its rule where it tells none or a newer one', () => {
+describe('advice for a waiting agent', () => {
+  it('is selected by cause, or by rule if the cause is missing or unknown', () => {
     const masked = adviceOn('masked', about);
     const start = adviceOn('startEtcd', about);
     expect(adviceOnWait({ rule: 'startEtcd', cause: 'masked' }, about)).toEqual(masked);
@@ -129,7 +129,7 @@ describe('what an agent waits for', () => {
     expect(adviceOnWait({ rule: 'ofTomorrow' }, about)).toBeUndefined();
   });
 
-  it('names the log of etcd that its agent names, else the journal', () => {
+  it('uses the log command that the agent reports, and defaults to journalctl', () => {
     const log = 'tail -n 100 /srv/agent/etcd.log';
     const says = (evidence: Evidence) =>
       adviceOnWait({ rule: 'etcdCrashes', cause: 'startsFail', evidence }, about)?.next[0];
@@ -144,17 +144,17 @@ describe('a printed command', () => {
     setCommandArgs([]);
   });
 
-  it('is plain where the environment or the default names the state', () => {
+  it('has no --state if the state directory comes from the environment or the default', () => {
     expect(coordinator()).toBe('coordinator');
     expect(withState('next: coordinator status')).toBe('next: coordinator status');
   });
 
-  it('carries the --state that was given, as a shell takes it', () => {
+  it('includes the given --state, quoted for the shell', () => {
     setStateFlag("/srv/ann's test");
     expect(`${coordinator()} status`).toBe(`coordinator --state '/srv/ann'\\''s test' status`);
   });
 
-  it('carries it where an agent sent the text, once', () => {
+  it('gets --state in text from an agent, only in commands that need it', () => {
     setStateFlag('TEST');
     expect(withState('if it does not come back: coordinator member remove etcd1; coordinator status')).toBe(
       'if it does not come back: coordinator --state TEST member remove etcd1; coordinator --state TEST status',
@@ -170,7 +170,7 @@ describe('a printed command', () => {
       expect(withState(text)).toBe(text);
   });
 
-  it('that is to be typed again has every option that was given, so that it does no more than was asked for', () => {
+  it('keeps the original options when suggested for a rerun, so that its scope does not grow', () => {
     const again = (...words: string[]) => {
       setCommandArgs(words);
       return sameCommand('--yes');
@@ -189,7 +189,7 @@ describe('a printed command', () => {
     expect(again('compact', '--state=TEST')).toBe('coordinator --state TEST compact --yes');
   });
 
-  it('knows every command that acts on a state', () => {
+  it('gets --state for every subcommand that uses a state directory', () => {
     const own = ['template', 'playground', 'state', 'help'];
     const all = program.commands.map((each) => each.name()).filter((name) => !own.includes(name));
     expect([...commandsUsingState].sort()).toEqual(all.sort());

@@ -10,7 +10,7 @@ it.each([undefined, 'noRetention'])('a reported prefix reaches data list unchang
   expect(execFileSync('sh', ['-c', `printf '[%s]' ${argument}`], { encoding: 'utf8' })).toBe(`[${prefix}]`);
 });
 
-it('a full quota is not blamed on the live keys alone', () => {
+it('advice for a full quota also suggests maintenance.emergencyRetention', () => {
   const evidence = { dataBytes: 16e6, prefix1: '/app/', usage1: '97.7 KiB in 1 key' };
   const { next } = adviceOnWait({ rule: 'quotaFull', evidence }, { node: 'etcd0' })!;
   expect(next).toContainEqual(expect.stringMatching(/maintenance\.emergencyRetention.* apply -f /));

@@ -122,7 +122,7 @@ it('writes no files for a certificate that OpenSSL rejects', async () => {
   expect([existsSync(path('app')), await readIssued(state)]).toEqual([false, []]);
 });
 
-it('is refused until the new CA of a rotation signs', async () => {
+it('issuing is refused until the new CA of a rotation is the signing CA', async () => {
   await init();
   await saveRotation(state, {
     stage: 'trusting',
@@ -134,7 +134,7 @@ it('is refused until the new CA of a rotation signs', async () => {
   });
 });
 
-it('a certificate that was signed offline does not replace itself', async () => {
+it('fetching an offline-signed certificate twice does not record it as replaced', async () => {
   await initWithCompany(`requests: ${path('requests')}`);
   await expect(issue()).rejects.toMatchObject({ parts: { exit: 'refused' } });
   const input = readFileSync(path('requests/client-app.csr'));

@@ -27,7 +27,7 @@ async function whileUnderWay(underWay: Partial<ClusterRecord['underWay']>) {
   };
 }
 
-it('restore FILE --dry-run', async () => {
+it('restore FILE --dry-run refuses instead of resuming an unfinished restore', async () => {
   const snapshot = { sha256: 'a'.repeat(64), bytes: 1, bumpRevision: 0 };
   const context = await whileUnderWay({ kind: 'restore', snapshot });
   await expect(restore(context, { argument: 'a.db' }, flags)).rejects.toMatchObject({
@@ -35,7 +35,7 @@ it('restore FILE --dry-run', async () => {
   });
 });
 
-it('restore undo --dry-run', async () => {
+it('restore undo --dry-run refuses instead of resuming an unfinished rollback', async () => {
   const context = await whileUnderWay({ kind: 'undo', of: randomUUID() });
   await expect(restoreUndo(context, flags)).rejects.toMatchObject({
     parts: { exit: 'refused', what: expect.stringContaining('the rollback of a restore has not finished') },

@@ -6,7 +6,7 @@ const events: AgentEvent[] = [
   { seq: 1, at: '2026-01-02T00:00:00.000Z', kind: 'waiting', rule: 'startEtcd', message: 'etcd is masked' },
 ];
 
-it('a node whose newest event is a wait waits only while its agent says so: that the reason has passed is no event', () => {
+it('a node whose last event is a wait is shown as waiting only while its agent still reports it', () => {
   const waiting = [{ rule: 'startEtcd', cause: 'masked', reason: 'etcd is masked' }];
   expect(waitingNotes('etcd1', { events, waiting })).toEqual([
     expect.stringMatching(/^etcd1 is waiting: etcd.service is masked .*; next: coordinator explain etcd1$/),

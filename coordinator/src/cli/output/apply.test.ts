@@ -9,6 +9,9 @@ it.each([
   [1, 2, [], ['members: 1 -> 2; member failures tolerated afterwards: 0']],
   [3, 3, [], []],
   [0, 0, [], []],
-])('%s members, then %s, restarted %j', (before, after, restarts, notes) => {
-  expect(quorumNotes({ before, after }, restarts)).toEqual(notes);
-});
+])(
+  'previews fault tolerance for a change from %s to %s members that restarts %j',
+  (before, after, restarts, notes) => {
+    expect(quorumNotes({ before, after }, restarts)).toEqual(notes);
+  },
+);

@@ -5,7 +5,7 @@ import { deletedView } from './deletion.js';
 const saved = { file: "/srv/ann's.db", revision: '7' };
 const end = { deleted: 1, left: 2, transactions: 1, longestMs: 1, interrupted: true };
 
-it('what stands behind a command is a comment: pasted with it, it names no more prefixes to delete', () => {
+it('text after a suggested command is a shell comment, so pasting it adds no prefixes to delete', () => {
   const { notes } = deletedView([], saved, end, { command: 'coordinator data delete /x', seconds: 1 });
   expect(notes?.[0]).toBe('next: coordinator data delete /x   # deletes the remaining keys');
   expect(undoNotes(saved)[0]).toMatch(

@@ -43,7 +43,7 @@ function text(change: Partial<ExplainInputs>, status: Partial<HealStatus> = {}):
     .join('\n');
 }
 
-it("a node whose agent etcd's access control refuses is told the commands that end it, for its version of etcd", () => {
+it('if etcd denies the agent access, the suggested etcdctl commands match the etcd version', () => {
   const refused = (evidence: Evidence) =>
     text({}, { waiting: [{ rule: 'accessDenied', reason: 'refused', evidence }] });
   expect(refused({ user: 'etcd', passwordless: true })).toContain(
@@ -58,21 +58,21 @@ describe('a node that waits to be repaired', () => {
   const seen = [{ what: 'data', text: 'no WAL in /var/lib/etcd' }];
   const shown = text({}, { waiting, seen, view: peerView('n2', { etcd: 'down', etcdForMs: 12_000 }) });
 
-  it('tells what it sees and what the others see', () => {
+  it('shows its own observations and those of its peers', () => {
     expect(shown).toContain('etcd state: down for 12s');
     expect(shown).toContain('no WAL in /var/lib/etcd');
     expect(shown).toContain('n1    etcd down 12s');
     expect(shown).toContain('etcd on n2: down for 12s according to all peers');
   });
 
-  it('tells what it waits for, with the numbers', () => {
+  it('shows the reason for the wait, with evidence', () => {
     expect(shown).toContain(
       'waiting (rejoinDataGone): no WAL; quorum: 1 of 3 voters healthy [healthy=1 needed=2]',
     );
   });
 });
 
-it('a repair under way is told with its stage, both ids and how long', () => {
+it('a repair in progress is shown with its stage, both member IDs and its duration', () => {
   const repair = {
     id: '5f6d3a55-6b6b-4f4e-9c0f-3a6b0b6f2d11',
     rule: 'rejoinDataGone',
@@ -88,10 +88,10 @@ it('a repair under way is told with its stage, both ids and how long', () => {
   expect(shown).toContain('coordinator events --node n2 --follow');
 });
 
-describe('a node whose agent is silent', () => {
+describe('a node whose agent is unreachable', () => {
   const silent: ExplainInputs['own'] = { kind: 'silent', why: 'connect ECONNREFUSED' };
 
-  it('is told from what the others see, and nothing is done to it for that', () => {
+  it("is described from its peers' observations, and no automatic action is announced", () => {
     const shown = text({ own: silent, views: others({ agent: 'silent', agentForMs: 40_000 }) });
     expect(shown).toContain('no response: connect ECONNREFUSED');
     expect(shown).toContain('agent unreachable 40s');
@@ -100,12 +100,12 @@ describe('a node whose agent is silent', () => {
     expect(shown).toContain('coordinator member remove n2');
   });
 
-  it('and nobody else answers either, says so', () => {
+  it('is shown with a note if no other agent responds either', () => {
     expect(text({ own: silent, views: [] })).toContain('no other agent is responding');
   });
 });
 
-describe('what a person can do', () => {
+describe('advice for the operator', () => {
   const flapping = [
     {
       rule: 'rejoinDataGone',
@@ -115,65 +115,60 @@ describe('what a person can do', () => {
   ];
   const pause = { until: '2026-01-01T01:00:00.000Z', reason: 'disk swap', by: 'ann@admin1' };
   it.each<[string, Partial<ExplainInputs>, Partial<HealStatus>, string]>([
-    ['where it is paused', {}, { pause }, 'coordinator heal resume'],
+    ['healing is paused', {}, { pause }, 'coordinator heal resume'],
     [
-      'where it only watches',
+      'healing is in watch mode',
       {},
       { policy: { ...healStatusOf('n2').policy!, mode: 'watch' } },
       'coordinator apply -f FILE',
     ],
-    ['where it was removed on purpose', { isUnwanted: true }, {}, 'coordinator member replace n2'],
-    ['before it has a spec', {}, { view: peerView('n2', { generation: 0 }) }, 'coordinator bootstrap'],
+    ['an operator removed the node', { isUnwanted: true }, {}, 'coordinator member replace n2'],
+    ['the agent has no spec yet', {}, { view: peerView('n2', { generation: 0 }) }, 'coordinator bootstrap'],
     [
-      'where a disk is new',
+      'the disk is new',
       {},
       { waiting: [{ rule: 'newDisk', reason: 'another file system is in the place of the data dir' }] },
       'coordinator node accept-disk n2',
     ],
     [
-      'where a disk is new under a repair',
+      'the disk changed during a repair',
       {},
       { waiting: [{ rule: 'resumeRepair', cause: 'otherDisk', reason: 'another file system' }] },
       'coordinator node accept-disk n2',
     ],
+    ['repairs are flapping (events)', {}, { waiting: flapping }, 'coordinator events --node n2 --since 24h'],
     [
-      'where its repairs do not hold: the events',
-      {},
-      { waiting: flapping },
-      'coordinator events --node n2 --since 24h',
-    ],
-    [
-      'where its repairs do not hold: the way out',
+      'repairs are flapping (repair limit)',
       {},
       { waiting: flapping },
       'raise healing.repairsPerDayMax in the topology, then coordinator apply -f FILE',
     ],
-  ])('%s', (_name, change, status, line) => {
+  ])('suggests the right command if %s', (_name, change, status, line) => {
     expect(text(change, status)).toContain(line);
   });
 
   it.each(['a read-only file system', 'File system full'])(
-    'is not to accept a disk where etcd itself says: %s',
+    'does not suggest accept-disk if the etcd error contains: %s',
     (words) => {
       const reason = `start 3 in 4 s: open /var/lib/etcd/member/wal: ${words}`;
       expect(text({}, { waiting: [{ rule: 'startEtcd', reason }] })).not.toContain('accept-disk');
     },
   );
 
-  it("is not to renew certificates where a reason quotes another endpoint's TLS error", () => {
+  it("does not suggest new certificates if a reason quotes another endpoint's TLS error", () => {
     const reason = 'no linearizable read succeeds: etcd0: x509: certificate has expired';
     const shown = text({}, { waiting: [{ rule: 'quorumLost', reason }] });
     expect(shown).not.toContain('new certificates');
     expect(shown).toContain('coordinator recover --dry-run');
   });
 
-  it('is to wait where the next repair comes by itself', () => {
+  it('does not suggest raising the repair limit during a cooldown', () => {
     const reason = 'no WAL; notFlapping: the last repair did not hold; the next one in 60 s';
     const shown = text({}, { waiting: [{ rule: 'rejoinDataGone', cause: 'coolDown', reason }] });
     expect(shown).not.toContain('repairsPerDayMax');
   });
 
-  it('is nothing where all is well', () => {
+  it('is "no action needed" if the node is healthy', () => {
     const shown = text({ views: others({ etcd: 'healthy' }) });
     expect(shown).not.toContain('What you can do');
     expect(shown).toContain('no action needed');
@@ -181,21 +176,21 @@ describe('what a person can do', () => {
 
   it.each<[string, Partial<ExplainInputs>, Partial<HealStatus>]>([
     ['healing is paused', { views: others({ etcd: 'healthy' }) }, { pause }],
-    ['others see its etcd silent', {}, {}],
-  ])('is not "nothing" while %s', (_what, change, status) => {
+    ['peers cannot reach its etcd', {}, {}],
+  ])('is not "no action needed" while %s', (_what, change, status) => {
     const shown = text(change, status);
     expect(shown).not.toContain('no action needed');
     expect(shown).toContain('agent reports that etcd is healthy');
   });
 
-  it('is never "nothing" while etcd does not serve', () => {
+  it('is not "no action needed" while etcd is down', () => {
     const shown = text({}, { view: peerView('n2', { etcd: 'down', etcdForMs: 3_000 }) });
     expect(shown).not.toContain('no action needed');
     expect(shown).toContain('no action yet: etcd has been down for 3s');
   });
 });
 
-it('the table of all nodes has a row for those that do not answer, and a line for each wait and pause', () => {
+it('the healing table includes unreachable nodes, and a line for each wait and pause', () => {
   const [n0, n1, n2] = nodeAddresses(3);
   const pause = { until: '2026-01-01T01:00:00.000Z', reason: 'disk swap', by: 'ann@admin1' };
   const history = [
@@ -225,6 +220,6 @@ it('the table of all nodes has a row for those that do not answer, and a line fo
   ]);
 });
 
-it('guards that do not hold stand out', () => {
+it('a failed guard is shown as an uppercase NO', () => {
   expect(guardTable([{ guard: 'quorum', ok: false, reason: 'r' }])).toBe('GUARD   OK  REASON\nquorum  NO  r');
 });

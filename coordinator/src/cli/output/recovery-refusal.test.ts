@@ -8,7 +8,7 @@ import { noRecoveryView } from './recovery-refusal.js';
 
 afterEach(() => setCommandArgs([]));
 
-it('silent nodes are to be given up beside those that were given up already', () => {
+it('the suggested command adds --give-up for unreachable nodes and keeps the existing options', () => {
   setCommandArgs(['recover', '--give-up', 'n2', '--from', 'n0', '--dry-run']);
   const seen = { candidates: [], empty: [], silent: [], voters: [] };
   const { notes } = noRecoveryView('c1', { kind: 'silent', missing: ['n3', 'n4'], enough: false, ...seen });
@@ -35,7 +35,7 @@ it('neither the plan nor the result promises a snapshot of a survivor whose etcd
   ]);
 });
 
-it('a survivor that is none is not followed by names between which a shell sees pipes', () => {
+it('an invalid --from lists the survivors in a comment, without shell pipe characters', () => {
   const plan = { kind: 'noSuchSurvivor', from: 'n2', survivors: ['n0', 'n1'] } as const;
   expect(() => requireReport('c1', plan)).toThrow(
     expect.objectContaining({

@@ -20,22 +20,22 @@ describe('a view', () => {
     expect(text.endsWith('}\n')).toBe(true);
   });
 
-  it('is one YAML document with the same content: ids stay text', () => {
+  it('is one YAML document with the same content, and IDs remain strings', () => {
     expect(parse(render(view, 'yaml'))).toEqual(document);
   });
 
-  it('is its table alone in table form', () => {
+  it('is only its table in table format', () => {
     expect(render(view, 'table')).toBe('T\n');
   });
 
-  it('that was printed already prints nothing', () => {
+  it('prints nothing if it has no document and no table', () => {
     for (const format of ['table', 'json', 'yaml'] as const)
       expect(render({ document: undefined, table: undefined }, format)).toBe('');
   });
 });
 
 describe('a table', () => {
-  it('has columns by two spaces, a dash for nothing, and no spaces at line ends', () => {
+  it('separates columns by two spaces, prints a dash for empty cells and has no trailing spaces', () => {
     expect(
       table(
         ['NAME', 'ID', 'X'],
@@ -47,7 +47,7 @@ describe('a table', () => {
     ).toBe(['NAME    ID  X', 'a       -   long one', 'bbbbbb  1   -'].join('\n'));
   });
 
-  it('has as many columns in every row as in its head, whatever the cells without spaces', () => {
+  it('has as many columns in every row as in its header, for any cells without spaces', () => {
     const cell = fc.stringMatching(/^[a-zA-Z0-9:/.,_-]{0,30}$/);
     fc.assert(
       fc.property(fc.array(fc.tuple(cell, cell, cell), { maxLength: 8 }), (rows) => {
@@ -58,13 +58,13 @@ describe('a table', () => {
     );
   });
 
-  it('keeps the text of its cells as it is', () => {
+  it('does not escape cell text', () => {
     const text = 'C:\\dir "quoted" <x> & 100%';
     expect(table(['A'], [[text]])).toContain(text);
   });
 });
 
-describe("etcdctl's own words", () => {
+describe('etcdctl-compatible output', () => {
   it.each([
     [0.000_5, '500ns'],
     [0.870_1, '870.1µs'],
@@ -74,11 +74,11 @@ describe("etcdctl's own words", () => {
     [1_200, '1.2s'],
     [61_500, '1m1.5s'],
     [0, '0s'],
-  ])('%d ms is %s', (ms, text) => {
+  ])('formats %d ms as %s', (ms, text) => {
     expect(goDuration(ms)).toBe(text);
   });
 
-  it('any duration reads back as it was, to the nanosecond', () => {
+  it('formats any duration with nanosecond precision', () => {
     const units = { ns: 1e-6, µs: 1e-3, ms: 1, s: 1e3, m: 6e4 };
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 3_000_000_000 }), (nanoseconds) => {
@@ -93,7 +93,7 @@ describe("etcdctl's own words", () => {
     );
   });
 
-  it('healthy and unhealthy endpoints are told as etcdctl tells them', () => {
+  it('matches etcdctl for healthy and unhealthy endpoints', () => {
     const endpoint = { name: 'a', endpoint: 'https://10.0.0.1:2379', status: undefined };
     expect(healthLine({ ...endpoint, health: { kind: 'healthy', tookMs: 3.852_481 } })).toBe(
       'https://10.0.0.1:2379 is healthy: successfully committed proposal: took = 3.852481ms',

@@ -10,7 +10,7 @@ const agent = (name: string) => ({
 });
 const silent = { agent: 'up', agentForMs: 0, etcd: 'silent', etcdForMs: 60_000 } as const;
 
-test('the etcd of a node that was removed on purpose is no trouble', () => {
+test('etcd is not reported as down on a node that an operator removed', () => {
   const page = (unwanted: readonly string[]) =>
     statusPage({
       ...{ name: 'test', verdict: 'ok', quorum: { voters: 2, healthy: 2, needed: 2 } },

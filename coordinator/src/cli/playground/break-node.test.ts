@@ -18,20 +18,20 @@ function frame(record: readonly number[]): number[] {
 }
 const unwritten = Array<number>(4_096).fill(0);
 
-describe('the byte of a log that is flipped', () => {
-  it('is the last of the record in the middle, however much of the segment is still unwritten', () => {
+describe('the WAL byte to corrupt', () => {
+  it('is the last byte of the middle record, regardless of unwritten space in the segment', () => {
     const segment = [...frame([1, 2, 3]), ...frame([4, 5, 6, 7, 99]), ...frame([8]), ...unwritten];
     const at = middleRecordOffset(Uint8Array.from(segment));
     expect(segment[at!]).toBe(99);
   });
 
-  it('is none where nothing was written', () => {
+  it('is undefined for an empty segment', () => {
     expect(middleRecordOffset(Uint8Array.from(unwritten))).toBeUndefined();
     expect(middleRecordOffset(new Uint8Array())).toBeUndefined();
   });
 });
 
-describe('data that is not the playground’s own', () => {
+describe('fault injection into a data directory outside the playground', () => {
   const dir = mkdtempSync(join(tmpdir(), 'break-node-'));
   const at = layout(dir);
   afterAll(() => rmSync(dir, { recursive: true, force: true }));

@@ -3,7 +3,7 @@ import { commandUsageError } from '../../testing/named-commands.js';
 import { examples } from './help-texts.js';
 import { program } from './whole-program.js';
 
-it('every command has its group, and every example can be typed', () => {
+it('every command has a help group, and every example is a valid command line', () => {
   expect(program.commands.filter((each) => each.helpGroup() === '').map((each) => each.name())).toEqual([]);
   const wrong = Object.values(examples)
     .flat()

@@ -42,7 +42,7 @@ const sources = ['coordinator/src', 'agent/src'].flatMap((directory) =>
 it.each([
   ['document', documents, inDocument, 40],
   ['source', sources, inSource, 100],
-] as const)('every command that a %s names can be typed', (_what, paths, commandsIn, atLeast) => {
+] as const)('every command mentioned in a %s file is valid', (_what, paths, commandsIn, atLeast) => {
   const named = paths.flatMap((path) =>
     commandsIn(readFileSync(path, 'utf8')).map((line) => ({ path: relative(root, path), line })),
   );
@@ -54,7 +54,7 @@ it.each([
   expect(wrong).toEqual([]);
 });
 
-it('what cannot be typed is seen', () => {
+it('the check detects unknown commands and options', () => {
   expect(commandUsageError('coordinator member destroy n1')).toContain('no command destroy');
   expect(commandUsageError('coordinator member remove n1 --quickly')).toContain('--quickly is no option');
   expect(commandUsageError('coordinator --state DIR member remove NODE --yes')).toBeUndefined();
@@ -69,7 +69,7 @@ function withoutState(text: string): string[] {
   return text.split('\n').filter((line) => spelled.test(line) && !isOther.test(line));
 }
 
-it('every command that a source prints begins with coordinator(), which adds --state', () => {
+it('every command printed by the source uses coordinator(), which adds --state', () => {
   const printing = files(join(root, 'coordinator/src'), /(?<!\.test)\.ts$/).filter(
     (path) => !/src\/(cli\/program|base\/advice)\/|topology\/template\.ts$/.test(path),
   );
@@ -80,7 +80,7 @@ it('every command that a source prints begins with coordinator(), which adds --s
   expect(withoutState("  next: 'coordinator status',")).toHaveLength(1);
 });
 
-it('the Chinese README has the commands of the English one', () => {
+it('the Chinese and English READMEs contain the same commands', () => {
   const commandsOf = (name: string) =>
     [...readFileSync(join(root, name), 'utf8').matchAll(/^```\n([\s\S]*?)^```$/gm)]
       .flatMap(([, block]) => block!.split('\n'))

@@ -8,7 +8,7 @@ function everyCommand(command: Command): readonly Command[] {
   return [command, ...command.commands.flatMap(everyCommand)];
 }
 
-it('help shows each default as it can be typed', () => {
+it('every default shown in help parses to the actual default value', () => {
   const shown = everyCommand(program).flatMap((command) => {
     const help = command.createHelp();
     return command.options.flatMap((option) => {
@@ -23,7 +23,7 @@ it('help shows each default as it can be typed', () => {
     );
 });
 
-it.each(['restore', 'recover'])('%s --resume changes something, and takes no --dry-run', async (name) => {
+it.each(['restore', 'recover'])('%s --resume conflicts with --dry-run', async (name) => {
   const command = program.commands.find((each) => each.name() === name)!;
   command.configureOutput({ writeErr: () => {} });
   await expect(program.parseAsync([name, '--resume', '--dry-run'], { from: 'user' })).rejects.toMatchObject({
@@ -37,17 +37,17 @@ it('alarm disarm accepts --yes', () => {
 });
 
 describe('restore --without', () => {
-  it('leaves the file to the command, before or behind it', () => {
+  it('does not consume the file argument, whether it comes before or after the option', () => {
     expect(fileAndNodes(undefined, ['etcd2', 'a.db'])).toEqual({ file: 'a.db', without: ['etcd2'] });
     expect(fileAndNodes('a.db', ['etcd1', 'etcd2'])).toEqual({ file: 'a.db', without: ['etcd1', 'etcd2'] });
   });
 
-  it('takes a single word for a node: the file is missing', () => {
+  it('treats a single argument as a node name, not as the file', () => {
     expect(fileAndNodes(undefined, ['etcd2'])).toEqual({ file: undefined, without: ['etcd2'] });
   });
 });
 
-it('what is refused before anything is read names the --state that was given, too', async () => {
+it('an early usage error includes the given --state in its suggested command', async () => {
   onTestFinished(() => {
     vi.restoreAllMocks();
     setStateFlag(undefined);

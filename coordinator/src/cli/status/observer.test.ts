@@ -46,7 +46,7 @@ test('subscribers learn that the data is stale while an observation hangs', asyn
   expect(isStale(documents.at(-1)!)).toBe(true);
 });
 
-test('a single failure is not reported, and a lasting one keeps the last data until it ends', async () => {
+test('a single failure is not reported, and a persistent one is shown with the last data', async () => {
   const { probe, documents, subscribe } = setUp();
   const failure = new Failure({ exit: 'usage', what: 'gone', next: 'one\ntwo' });
   probe.observe.mockRejectedValueOnce(failure);

@@ -71,7 +71,7 @@ describe('in a terminal', () => {
     expect(frameText(healthy, 80, 6).match(/^(etcd\d|NODE)/gm)).toEqual(['etcd1', 'etcd2', 'etcd3']);
   });
 
-  test('stale data is marked in words and loses its color', () => {
+  test('stale data is labeled STALE and is not colored as healthy', () => {
     const old = changed(healthy, { observedAt: '2026-03-02T09:00:00.000Z' });
     for (const document of [old, stale]) {
       expect(frameText(document, 80, 24)).toMatch(/^STALE/);

@@ -29,7 +29,7 @@ test('a link works once, and again only in the browser that used it', () => {
   expect(get(base, { cookie: `other=1; ${cookie}` })).toEqual({ kind: 'serve', file: 'index.html' });
 });
 
-test('a link fits on one line of a standard terminal, so that it is copied whole', () => {
+test('a link fits on one line of an 80-column terminal, so that it can be copied intact', () => {
   expect(`http://127.0.0.1:65535${new Access().newLink()}`.length).toBeLessThan(80);
 });
 
@@ -75,7 +75,7 @@ test.each([
   [403, { 'sec-fetch-site': 'same-site' }, 'GET'],
   [405, {}, 'POST'],
   [405, {}, 'HEAD'],
-])('status %i for %j with %s, which does not use up the link', (status, headers, method) => {
+])('returns %i for headers %j and method %s without consuming the link', (status, headers, method) => {
   const { access, get, signIn } = setUp();
   const { cookie } = signIn();
   const link = access.newLink();

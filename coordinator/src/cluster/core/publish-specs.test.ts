@@ -27,14 +27,14 @@ async function setUp(generations: readonly number[] = [3, 3, 3]) {
   return { cluster, record, sent, onDisk, links };
 }
 
-describe('telling the agents', () => {
-  it('of nothing new sends nothing and takes no generation', async () => {
+describe('publishing specs', () => {
+  it('sends nothing and keeps the generation if nothing changed', async () => {
     const { cluster, record, sent, links } = await setUp();
     const published = await publish(cluster, record, fakeConnections(links));
     expect([published.record.generation, sent]).toEqual([3, []]);
   });
 
-  it('of a node that is not wanted any more is one generation, on disk before anybody hears of it', async () => {
+  it('increments the generation for a removed node and saves the record before sending', async () => {
     const { cluster, record, sent, onDisk, links } = await setUp();
     const published = await publish(cluster, { ...record, unwanted: ['n2'] }, fakeConnections(links));
     expect(published.updated).toEqual(['n0', 'n1', 'n2']);
@@ -44,7 +44,7 @@ describe('telling the agents', () => {
     expect(onDisk).toEqual([4, 4, 4]);
   });
 
-  it('again reaches those that were down, in the same generation, and nobody twice', async () => {
+  it('sends the same generation on a retry, only to the agents that missed it', async () => {
     const { cluster, record, sent, links } = await setUp();
     const first = await publish(
       cluster,
@@ -61,7 +61,7 @@ describe('telling the agents', () => {
     expect(sent.map(({ node, generation }) => `${node} ${generation}`)).toEqual(['n0 4', 'n1 4', 'n2 4']);
   });
 
-  it('that know more than this state is refused, and nothing is written', async () => {
+  it('is refused without writing anything if an agent has a newer generation', async () => {
     const { cluster, record, sent, links } = await setUp([3, 5, 3]);
     let kept = false;
     const keep = async () => {
@@ -75,7 +75,7 @@ describe('telling the agents', () => {
     expect([(await readClusterRecord(cluster.state))?.unwanted, sent, kept]).toEqual([[], [], false]);
   });
 
-  it('leaves a node that was enrolled anew to the bootstrap, which certifies it too', async () => {
+  it('skips a re-enrolled node and suggests bootstrap, which also issues its certificates', async () => {
     const { cluster, record, sent, links } = await setUp([3, 3, 0]);
     const { missed } = await publish(cluster, { ...record, unwanted: ['n0'] }, fakeConnections(links));
     expect(sent.map(({ node }) => node)).toEqual(['n0', 'n1']);

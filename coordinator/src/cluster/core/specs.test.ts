@@ -44,7 +44,7 @@ describe('the specs of any valid topology', () => {
     );
   });
 
-  it('are accepted by every agent, one for each node, with the same members for all', () => {
+  it('satisfy the wire schema, with one spec per node and the same member list in each', () => {
     fc.assert(
       fc.property(validTopology, fc.integer({ min: 1, max: 1000 }), (written, generation) => {
         const inputs = inputsOf(written);
@@ -62,7 +62,7 @@ describe('the specs of any valid topology', () => {
     );
   });
 
-  it('have one digest whatever the generation, and another for another token, certificate or setting', () => {
+  it('have a stable digest that changes with the token, a certificate or a setting', () => {
     fc.assert(
       fc.property(validTopology, (written) => {
         const inputs = inputsOf(written);
@@ -82,7 +82,7 @@ describe('the specs of any valid topology', () => {
     );
   });
 
-  it('carry policy, unwanted nodes and replaced members, which are new specs and no other settings of etcd', () => {
+  it('include the healing policy, removed nodes and replaced members, which are not etcd settings', () => {
     fc.assert(
       fc.property(validTopology, (written) => {
         const inputs = inputsOf(written);
@@ -105,7 +105,7 @@ describe('the specs of any valid topology', () => {
   });
 });
 
-it('a node without a certificate stops the specs of all: nobody may be trusted unnamed', () => {
+it('no specs are generated if a node has no certificate to pin', () => {
   const inputs = inputsOf({ name: 'c', nodes: [{ name: 'a', address: '10.0.0.1' }] });
   expect(() => memberSpecs({ ...inputs, certificates: new Map() }, 1)).toThrow('no certificate for a');
 });

@@ -19,7 +19,7 @@ async function upgraded() {
   return { cluster, record, sent, reached: fakeConnections(links) };
 }
 
-it('after an upgrade agents are told its version, and the topology that an apply has written meanwhile', async () => {
+it('after an upgrade, agents receive the new version and any topology applied in the meantime', async () => {
   const { cluster, sent, reached } = await upgraded();
   await cluster.state.write(
     `${await cluster.state.text('cluster.yaml')}\nhealing: { mode: watch }\n`,

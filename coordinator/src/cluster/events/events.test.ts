@@ -33,8 +33,8 @@ function agentWith(log: readonly AgentEvent[], index = 0): NodeLink {
 const seqs = (events: readonly NodeEvent[]) => events.map(({ seq }) => seq);
 const upTo = (count: number, from = 1) => Array.from({ length: count }, (_, at) => event(from + at));
 
-describe('the newest events of an agent', () => {
-  it('are the last ones, whatever it has written and whatever it has kept', async () => {
+describe("reading an agent's events", () => {
+  it('returns the newest events for any log length, retention and limit', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.integer({ min: 0, max: 1_600 }),
@@ -51,32 +51,32 @@ describe('the newest events of an agent', () => {
     );
   });
 
-  it('since a moment are all of them from that moment on, over several pages', async () => {
+  it('returns all events since a given time, across pages', async () => {
     const sinceMs = startMs + 300_000;
     const { events } = await readNewestEvents(agentWith(upTo(1_400)), { limit: undefined, sinceMs });
     expect([events.length, events[0]?.seq]).toEqual([1_101, 300]);
   });
 
-  it('after a number are those above it, over several pages', async () => {
+  it('returns all events after a given sequence number, across pages', async () => {
     expect(seqs((await readEventsAfter(agentWith(upTo(1_200)), 100)).events)).toEqual(
       Array.from({ length: 1_100 }, (_, at) => 101 + at),
     );
   });
 
-  it('of an agent whose state began anew are all it has', async () => {
+  it("returns all events if the agent's sequence numbers were reset", async () => {
     const { events, newest } = await readEventsAfter(agentWith(upTo(3)), 50);
     expect([seqs(events), newest]).toEqual([[1, 2, 3], 3]);
   });
 });
 
-it('events are merged by time, and those of one node stay in their order', () => {
+it("events are merged by time, preserving each node's order", () => {
   const of = (node: string, ...each: AgentEvent[]) => each.map((one) => ({ ...one, node }));
   const all = mergeByTime([...of('n1', event(1, 5), event(2, 5)), ...of('n0', event(7, 4), event(8, 6))]);
   expect(all.map(({ node, seq }) => `${node}/${seq}`)).toEqual(['n0/7', 'n1/1', 'n1/2', 'n0/8']);
 });
 
-describe('following', () => {
-  it('goes on over an agent that goes and comes, and shows everything once', async () => {
+describe('following events', () => {
+  it('continues after an agent disconnects and reconnects, and prints each event once', async () => {
     const log = [event(1), event(2)];
     let isUp = true;
     const printed: NodeEvent[] = [];

@@ -7,7 +7,7 @@ import { nodeFailure } from './dial-error.js';
 
 const [nodeAddress] = nodeAddresses(1);
 
-it('an agent that does not know a parameter is to be upgraded', () => {
+it('an agent that rejects an unknown parameter gets upgrade advice', () => {
   const { parts } = nodeFailure(
     nodeAddress!,
     new Fault('invalidParams', 'parameters of etcd.restart: Unrecognized key'),
@@ -21,7 +21,7 @@ it('an agent that does not know a parameter is to be upgraded', () => {
 it.each([
   [403, /^coordinator token n0/],
   [401, /^use the state directory that manages this cluster/],
-])('status %i has its next step, whatever the agent says with it', (status, next) => {
+])("HTTP status %i selects the next step, regardless of the agent's message", (status, next) => {
   const { parts } = nodeFailure(nodeAddress!, new DialError('refused', 'in words of tomorrow', status));
   expect(parts).toMatchObject({ exit: 'identity', next: expect.stringMatching(next) });
 });

@@ -29,15 +29,15 @@ Restart=on-abnormal
 
 const style = (text: string, environmentText = '') => classifyUnit(parseUnit(text), environmentText);
 
-it("CentOS 7's unit passes flags, and all of them are told", () => {
+it("CentOS 7's unit passes flags, and all of them are reported", () => {
   expect(style(centos7)).toMatchObject({ style: 'flags', flags: ['name', 'data-dir', 'listen-client-urls'] });
 });
 
-it("Debian 12's unit passes none as shipped", () => {
+it("Debian 12's unit passes no flags by default", () => {
   expect(style(debian12)).toMatchObject({ style: 'environment', flags: [] });
 });
 
-it("Debian 12's unit passes what somebody wrote into DAEMON_ARGS", () => {
+it("Debian 12's unit passes the flags in DAEMON_ARGS", () => {
   expect(style(debian12, 'DAEMON_ARGS="--name x --config-file=/etc/etcd.yml"')).toMatchObject({
     style: 'configFile',
     flags: ['name', 'config-file'],

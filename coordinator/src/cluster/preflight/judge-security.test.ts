@@ -21,7 +21,7 @@ function selinux(label: Partial<SelinuxLabel>, rest: Partial<SelinuxFacts> = {})
   return judged({ selinux: { mode: 'enforcing', labels, booleans: [], hasSemanage: true, ...rest } });
 }
 
-it('reports nothing for a host without these components', () => {
+it('reports nothing for a host without SELinux, firewalld, fapolicyd or FIPS mode', () => {
   expect(judged({})).toEqual([]);
 });
 
@@ -64,7 +64,7 @@ it('leaves a new data directory to the agent, unless semanage is missing', () =>
   ]);
 });
 
-it('reports a boolean and an etcd that runs in the wrong domain', () => {
+it('reports a wrong SELinux boolean and an etcd that runs in the wrong domain', () => {
   expect(selinux({}, { booleans: [{ name: 'deny_execmem', needed: false }], domain: 'init_t' })).toEqual([
     ['selinux', 'fail', 'on a: setsebool -P deny_execmem off'],
     ['selinux', 'warn', 'coordinator restart a'],

@@ -65,8 +65,8 @@ const found = (version: string) => ({
   facts: { etcd: { kind: 'found', path: '/usr/bin/etcd', version } as const },
 });
 
-describe('the preflight', () => {
-  it('of three good hosts finds nothing, and says what it looked at on each', () => {
+describe('preflight', () => {
+  it('passes three healthy hosts and lists the checks that ran', () => {
     const findings = judge(good(), undefined);
     expect(findings.filter(({ result }) => result !== 'ok')).toEqual([]);
     expect(findings.filter(({ node }) => node === 'n1').map(({ check }) => check)).toEqual([
@@ -95,7 +95,7 @@ describe('the preflight', () => {
     ['fail', 5_200, 100],
     ['warn', 4_900, 5],
     ['warn', -1_200, 5],
-  ] as const)('%ss a clock that is %d ms off', (result, offsetMs, uncertainMs) => {
+  ] as const)('reports "%s" for a clock offset of %d ms', (result, offsetMs, uncertainMs) => {
     const [finding, ...more] = troubles({ clock: { offsetMs, uncertainMs } });
     expect(more).toEqual([]);
     expect(finding).toMatchObject({ node: 'n1', check: 'clock', result });
@@ -105,11 +105,11 @@ describe('the preflight', () => {
     expect(finding!.next).toMatch(/chronyc|timedatectl/);
   });
 
-  it('does not blame a clock for what a slow answer makes uncertain', () => {
+  it('ignores a clock offset that a slow response makes uncertain', () => {
     expect(troubles({ clock: { offsetMs: 6_000, uncertainMs: 5_500 } })).toEqual([]);
   });
 
-  it('fails a host without etcd and says where it was looked for', () => {
+  it('fails if etcd is missing, and reports the expected path', () => {
     const findings = troubles({ facts: { etcd: { kind: 'missing', path: '/opt/etcd' } } });
     expect(findings).toContainEqual({
       node: 'n1',
@@ -120,7 +120,7 @@ describe('the preflight', () => {
     });
   });
 
-  it('fails an etcd that does not run, with its own words', () => {
+  it('fails if the etcd binary does not run, and quotes its error', () => {
     const [finding] = troubles({
       facts: { etcd: { kind: 'broken', path: '/usr/bin/etcd', why: 'Exec format error' } },
     });
@@ -132,7 +132,7 @@ describe('the preflight', () => {
     });
   });
 
-  it('fails every node where versions differ, each with who has what', () => {
+  it("fails on every node if versions differ, and lists each node's version", () => {
     const findings = troubles(found('3.5.30'));
     expect(
       findings.map(({ node, check, result, message }) => `${node} ${check} ${result}: ${message}`),
@@ -158,7 +158,7 @@ describe('the preflight', () => {
     expect(failed[0]!.message).toContain('can lose consistency');
   });
 
-  it('fails an etcd that is older than the members, and asks for none older than it is', () => {
+  it('fails if the installed etcd is older than the cluster, and states the minimum version', () => {
     const findings = troubles({}, { bootstrapId, etcdVersion: '3.6.17' });
     expect(findings).toHaveLength(3);
     expect(findings[0]).toMatchObject({
@@ -169,11 +169,11 @@ describe('the preflight', () => {
     });
   });
 
-  it('takes a newer etcd than the one that was there at the bootstrap', () => {
+  it('accepts an etcd newer than the version recorded at bootstrap', () => {
     expect(troubles({}, { bootstrapId, etcdVersion: '3.4.23' })).toEqual([]);
   });
 
-  it('fails an installed etcd that skips a minor version of what runs, before a reboot starts it', () => {
+  it('fails if the installed etcd skips a minor version, before a reboot can start it', () => {
     const running = { bootstrapId, completedAt: '2026-12-01T00:00:00Z' };
     expect(troubles({}, { ...running, etcdVersion: '3.3.25' })[0]).toMatchObject({
       check: 'etcd-version',
@@ -184,7 +184,7 @@ describe('the preflight', () => {
     expect(troubles({}, { ...running, etcdVersion: '3.4.23' })).toEqual([]);
   });
 
-  it('in the middle of an upgrade of a cluster that runs, warns of the members that are left', () => {
+  it('warns about the remaining members while a running cluster is being upgraded', () => {
     const running = { bootstrapId, etcdVersion: '3.5.16', completedAt: '2026-01-01T00:00:00.000Z' };
     const findings = troubles(found('3.5.30'), running);
     expect(findings.map(({ node, result, next }) => [node, result, next])).toEqual(
@@ -197,7 +197,7 @@ describe('the preflight', () => {
   });
 
   it.each(['client', 'peer'] as const)(
-    'fails a %s port that another program has, and says how to find it',
+    'fails if another process uses the %s port, and suggests how to find it',
     (door) => {
       const ports = {
         client: { kind: 'listening' },
@@ -217,7 +217,7 @@ describe('the preflight', () => {
     },
   );
 
-  it('fails an address that is not on the host, and says which are', () => {
+  it("fails if the address is not assigned to the host, and lists the host's addresses", () => {
     const findings = troubles({
       facts: {
         addresses: ['127.0.0.1', '10.0.0.99'],
@@ -232,7 +232,7 @@ describe('the preflight', () => {
     });
   });
 
-  it('fails a data dir that is not empty and not ours, and never says to delete it', () => {
+  it('fails for a non-empty foreign data directory, and never suggests deleting it', () => {
     const [finding, ...more] = troubles({
       facts: { dataDir: { kind: 'foreign', why: 'it holds important.txt, which this agent did not make' } },
     });
@@ -245,7 +245,7 @@ describe('the preflight', () => {
     expect(finding!.next).not.toMatch(/\brm\b/);
   });
 
-  it('takes a data dir of this very bootstrap and fails one of another', () => {
+  it('accepts a data directory only if it belongs to the current bootstrap', () => {
     const dataDir = { kind: 'ours', bootstrapId, wal: { kind: 'none' } } as const;
     const expected = { bootstrapId, etcdVersion: '3.5.16' };
     expect(troubles({ facts: { dataDir } }, expected)).toEqual([]);
@@ -256,7 +256,7 @@ describe('the preflight', () => {
     ]);
   });
 
-  it('warns of a host that could take no snapshots, where the topology wants them', () => {
+  it('warns if snapshots are configured but a host cannot take them', () => {
     const lacking = {
       kind: 'lacking',
       why: 'nothing on this host restores snapshots',
@@ -268,7 +268,7 @@ describe('the preflight', () => {
     expect(troubles({ facts: { snapshots: { kind: 'ready', dir: '/var/backups' } } })).toEqual([]);
   });
 
-  it('fails a full disk and warns of a small or slow one', () => {
+  it('fails for a full disk and warns about a small or slow one', () => {
     const disk = (freeBytes: number, fsyncMsMedian = 1) =>
       troubles({ facts: { disk: { kind: 'measured', freeBytes, fsyncMsMedian, fsyncMsMax: 50 } } });
     expect(disk(10 * 1024 ** 2)).toMatchObject([
@@ -289,7 +289,7 @@ describe('the preflight', () => {
     expect(troubles({ facts: { disk: { kind: 'failed', why: 'closed', next } } })).toMatchObject([{ next }]);
   });
 
-  it('warns of little memory, and of memory that is swapped out', () => {
+  it('warns about low memory and swap usage', () => {
     const gib = 1024 ** 3;
     const memory = (availableBytes: number, swapUsedBytes = 0) =>
       troubles({ facts: { memory: { totalBytes: 8 * gib, availableBytes, swapUsedBytes } } });
@@ -305,14 +305,14 @@ describe('the preflight', () => {
     expect(troubles({ facts: { memory: undefined } })).toEqual([]);
   });
 
-  it('tells free space in a unit that shows it', () => {
+  it('reports low free space in a readable unit', () => {
     const [finding] = troubles({
       facts: { disk: { kind: 'measured', freeBytes: 10 * 1024 ** 2, fsyncMsMedian: 1, fsyncMsMax: 1 } },
     });
     expect(finding!.message).toBe('10.0 MiB free: etcd needs at least 256 MiB to start');
   });
 
-  it('fails a door that another node cannot reach, with the way it failed', () => {
+  it("fails if a peer's port is unreachable, and includes the error", () => {
     const probes: ProbeResult[] = [
       {
         target: { node: 'n2', door: 'peer', endpoint: { host: '10.0.0.12', port: 2380 } },
@@ -331,7 +331,7 @@ describe('the preflight', () => {
     ]);
   });
 
-  it('fails a node that others see come from an address its certificate does not name', () => {
+  it("fails if a node's source address is not covered by its certificate", () => {
     const probes = goodReport(1).probes.map((probe) => ({
       ...probe,
       outcome: { kind: 'reached', sourceAddress: '10.9.9.9' } as const,
@@ -344,7 +344,7 @@ describe('the preflight', () => {
     );
   });
 
-  it('takes an IPv6 source address in another spelling for the same', () => {
+  it('accepts an equivalent spelling of an IPv6 source address', () => {
     const nodeAddress = {
       ...nodeAddresses[1]!,
       address: 'fd00:0:0::11',
@@ -358,14 +358,14 @@ describe('the preflight', () => {
     expect(troubles({ nodeAddress, probes, facts: { addresses: ['fd00::11'] } })).toEqual([]);
   });
 
-  it("fails a directory above the data that is closed to etcd's account, with the command that opens it", () => {
+  it('fails if the etcd user cannot enter a parent of the data directory, and suggests chmod', () => {
     const account = { kind: 'present', name: 'etcd', uid: 990, gid: 990, closed: '/var/lib/etcd' } as const;
     expect(troubles({ facts: { account } })).toMatchObject([
       { check: 'account', result: 'fail', next: 'on n1: chmod a+x /var/lib/etcd' },
     ]);
   });
 
-  it('warns of settings for etcd that do not count, and names the file; a proxy does no harm', () => {
+  it('warns about overridden etcd variables and names their file, but not about a proxy alone', () => {
     const file = '/etc/systemd/system/etcd.service.d/override.conf';
     const overridden = ['ETCD_NAME', 'HTTPS_PROXY'].map((name) => ({ name, file }));
     expect(troubles({ facts: { environment: { proxies: [], overridden } } })).toMatchObject([
@@ -378,7 +378,7 @@ describe('the preflight', () => {
     expect(troubles({ facts: { environment: { proxies: ['HTTPS_PROXY'], overridden: [] } } })).toEqual([]);
   });
 
-  it('fails a missing account of etcd', () => {
+  it('fails if the etcd user does not exist', () => {
     expect(troubles({ facts: { account: { kind: 'missing', name: 'etcd' } } })).toMatchObject([
       { check: 'account', result: 'fail', message: 'user etcd does not exist' },
     ]);
@@ -388,20 +388,17 @@ describe('the preflight', () => {
     ['flags', 'warn', '/usr/lib/systemd/system/etcd.service passes --name --data-dir --listen-client-urls'],
     ['configFile', 'warn', '/etc/systemd/system/etcd.service passes --config-file'],
     ['unknown', 'fail', 'etcd.service is masked'],
-  ] as const)(
-    'of a distribution unit in style %s gives a %s that says what it passes',
-    (style, result, detail) => {
-      const service = { ...goodFacts('').service, unit: { style, detail } };
-      const [finding, ...more] = troubles({ facts: { service } });
-      expect(more).toEqual([]);
-      expect(finding).toMatchObject({ check: 'unit', result });
-      expect(finding!.message).toContain(detail);
-      expect(finding!.next).toBeDefined();
-    },
-  );
+  ] as const)('reports a distribution unit of style %s as "%s", with details', (style, result, detail) => {
+    const service = { ...goodFacts('').service, unit: { style, detail } };
+    const [finding, ...more] = troubles({ facts: { service } });
+    expect(more).toEqual([]);
+    expect(finding).toMatchObject({ check: 'unit', result });
+    expect(finding!.message).toContain(detail);
+    expect(finding!.next).toBeDefined();
+  });
 
   it.each(['environment', 'flags'] as const)(
-    'fails an etcd.service in style %s that runs already: it would go on with its own data',
+    'fails if an etcd.service of style %s is already running, because it would keep its own data',
     (style) => {
       const service = {
         ...goodFacts('').service,
@@ -426,14 +423,14 @@ describe('the preflight', () => {
   });
 
   it.each([
-    ['ours under systemd', { manager: 'systemd', unit: { style: 'ours', detail: '' } }],
+    ['managed by the agent through systemd', { manager: 'systemd', unit: { style: 'ours', detail: '' } }],
     ['supervised by the agent itself', { manager: 'process', unit: { style: 'none', detail: '' } }],
-  ] as const)('accepts a running etcd that is %s: a bootstrap goes on from it', (_what, service) => {
+  ] as const)('accepts a running etcd that is %s, so that a bootstrap can resume', (_what, service) => {
     const state = { kind: 'active', pid: 7 } as const;
     expect(troubles({ facts: { service: { ...service, state } } })).toEqual([]);
   });
 
-  it('gives every failure and every warning something to do', () => {
+  it('gives every failure and warning a next step', () => {
     const all = [
       ...troubles({ clock: { offsetMs: 60_000, uncertainMs: 1 } }),
       ...troubles({ facts: { etcd: { kind: 'missing', path: '/x' } } }),
@@ -452,7 +449,7 @@ describe('the preflight', () => {
   });
 });
 
-it('keys that agents do not compare by themselves are warned of once, with the way to compare them', () => {
+it('warns once, suggesting hashkv, if the database is too large for automatic key comparison', () => {
   const gibibyte = 1024 ** 3;
   const findings = (version: string, dbSize: number) =>
     keyComparisonFindings(

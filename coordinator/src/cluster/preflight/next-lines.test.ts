@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { nextLines } from './next-lines.js';
 
-it('what is to be done about several nodes is said once, and each command has a line of its own', () => {
+it('advice shared by several nodes is printed once, with each command on its own line', () => {
   const lost = { check: 'healing', result: 'warn', message: 'no quorum' } as const;
   const next = 'bring them back\nwhere their data is lost: coordinator recover --dry-run   # changes nothing';
   const findings = [

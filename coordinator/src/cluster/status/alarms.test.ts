@@ -39,22 +39,22 @@ describe('an alarm', () => {
     [noSpace, { type: 'NOSPACE', memberId: id }],
     ['memberID:10276657743932975437  alarm:CORRUPT', { type: 'CORRUPT', memberId: id }],
     ['alarm:CORRUPT ', { type: 'CORRUPT', memberId: null }],
-  ])('is read from the words of etcd: %s', (text, alarm) => {
+  ])('is parsed from the etcd status error: %s', (text, alarm) => {
     expect(alarmsOf(endpoint([text]))).toEqual([alarm]);
   });
 
-  it('is none where etcd complains of something else, or does not answer', () => {
+  it('is not reported if etcd returns another error or does not respond', () => {
     expect(alarmsOf(endpoint(['etcdserver: no leader']))).toEqual([]);
     expect(alarmsOf({ status: undefined })).toEqual([]);
   });
 
-  it('is a row, once, however many tell it', () => {
+  it('is listed once, even if several members report it', () => {
     const rows = alarmRows([endpoint([noSpace]), endpoint([noSpace]), endpoint([])], [], members);
     expect(rows).toEqual([{ type: 'NOSPACE', memberId: id, node: 'n0' }]);
     expect(alarmTable(rows)).toBe(`ALARM    MEMBER            NAME\nNOSPACE  ${id}  n0`);
   });
 
-  it('of servers older than 3.4 is told by the agents that wait for it', () => {
+  it("is taken from the agents' waits if etcd is older than 3.4", () => {
     const waiting = [{ rule: 'noSpace', reason: 'NOSPACE is active' }];
     const unnamed = [{ type: 'NOSPACE', memberId: null, node: null }];
     expect(alarmRows([endpoint([], '3.3.25')], waiting, members)).toEqual(unnamed);
@@ -63,10 +63,10 @@ describe('an alarm', () => {
   });
 });
 
-describe('a cluster of healthy voters', () => {
+describe('the cluster verdict', () => {
   const active = alarmRows([endpoint([noSpace])], [], members);
 
-  it('is degraded while an alarm is active, and says which and what to do', () => {
+  it('is degraded while an alarm is active, with the alarm type and a next step', () => {
     expect(verdictOf({ certificateEnds: false, ...well, alarms: active })).toBe('degraded');
     expect(verdictText('degraded', well.counts, active)).toBe(
       'degraded: 3 of 3 voters healthy, tolerates 1 more failure; active alarm: NOSPACE',
@@ -74,13 +74,13 @@ describe('a cluster of healthy voters', () => {
     expect(alarmNotes(active)).toEqual([expect.stringMatching(/^next: .*: coordinator alarm list$/)]);
   });
 
-  it('is ok without one, with every agent and every voter', () => {
+  it('is ok only if there is no alarm, and no agent or voter is missing', () => {
     expect(verdictOf({ certificateEnds: false, ...well, alarms: [] })).toBe('ok');
     expect(verdictOf({ certificateEnds: false, ...well, alarms: [], allAgents: false })).toBe('degraded');
     expect(verdictOf({ certificateEnds: false, ...well, alarms: [], missing: 1 })).toBe('degraded');
   });
 
-  it('and one of unhealthy voters is called by its quorum, alarm or not', () => {
+  it('reports lost quorum even with an alarm, and an unreachable or unbootstrapped cluster', () => {
     const counts = countVoters(
       3,
       members.map((member, index) => ({ ...member, health: index === 0 ? 'healthy' : 'unhealthy' })),
@@ -93,7 +93,7 @@ describe('a cluster of healthy voters', () => {
   });
 });
 
-it('an endpoint that knows of an alarm is unhealthy in the words of etcdctl', () => {
+it("an endpoint with an active alarm is reported as unhealthy, in etcdctl's format", () => {
   expect(healthLine(withAlarmHealth(endpoint([noSpace])))).toBe(
     'https://10.0.0.10:2379 is unhealthy: failed to commit proposal: Active Alarm(s): NOSPACE',
   );

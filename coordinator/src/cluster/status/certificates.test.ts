@@ -13,7 +13,7 @@ it('names the certificate that expires first', () => {
   );
 });
 
-it('says so where all expire on one day', () => {
+it('prints a single date if all certificates expire on the same day', () => {
   const certificates = [
     certificate('etcd0', 'server', '2036-12-21T08:00:00.000Z'),
     certificate('etcd1', 'peer', '2036-12-21T09:00:00.000Z'),

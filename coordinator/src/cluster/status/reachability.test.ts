@@ -29,8 +29,8 @@ function views(
 }
 const down: Partial<Reachability> = { etcd: 'silent', etcdForMs: 12_345 };
 
-describe('a cluster that is well', () => {
-  it('is ok from everywhere, and nothing is said', () => {
+describe('a healthy cluster', () => {
+  it('is ok from every node, and no problem is reported', () => {
     const rows = reachabilityRows(views({}));
     expect(reachabilityTable(names, rows).split('\n').slice(1)).toEqual([
       'n0    ok  ok  ok',
@@ -46,7 +46,7 @@ describe('an etcd that is down', () => {
     views({ 'n0>n2': down, 'n1>n2': down }, { n2: { etcd: 'down', etcdForMs: 13_000 } }),
   );
 
-  it('is down from everywhere, its own agent included', () => {
+  it('is shown as down by every agent, including its own', () => {
     expect(reachabilityTable(names, rows)).toBe(
       [
         'FROM  n0  n1  n2',
@@ -57,15 +57,15 @@ describe('an etcd that is down', () => {
     );
   });
 
-  it('is told as what everybody sees', () => {
+  it('is reported as down according to all peers', () => {
     expect(reachabilityProblems(names, rows)).toEqual([
       'etcd on n2: down for 12s according to all peers; check n2',
     ]);
   });
 });
 
-describe('a network that is broken one way', () => {
-  it('is told as what only one node does not see', () => {
+describe('a one-way network failure', () => {
+  it('is reported as a network problem between the two nodes', () => {
     const rows = reachabilityRows(views({ 'n0>n2': { ...down, agent: 'silent', agentForMs: 40_000 } }));
     expect(reachabilityTable(names, rows).split('\n')[1]).toBe(
       'n0    ok  ok  etcd down 12s, agent unreachable 40s',
@@ -89,8 +89,8 @@ it('does not blame the network just after a member has failed or recovered', () 
     expect(reachabilityProblems(names, reachabilityRows(each))).toEqual([]);
 });
 
-describe('a host that is gone', () => {
-  it('has an empty row of its own, and is told from what the others see', () => {
+describe('a host that is down', () => {
+  it("has an empty row, and is reported from its peers' observations", () => {
     const gone: Partial<Reachability> = { ...down, agent: 'silent', agentForMs: 300_000 };
     const rows = reachabilityRows(views({ 'n0>n2': gone, 'n1>n2': gone }).slice(0, 2));
     expect(reachabilityTable(names, rows).split('\n').at(-1)).toBe('n2    -   -   -');
@@ -101,7 +101,7 @@ describe('a host that is gone', () => {
   });
 });
 
-it('what an agent has not looked at yet is neither well nor a trouble', () => {
+it('a peer that has not been polled yet is shown as unknown, not as a problem', () => {
   const rows = reachabilityRows(views({ 'n0>n1': { etcd: 'unknown', agent: 'unknown', etcdForMs: 0 } }));
   expect(reachabilityTable(names, rows).split('\n')[1]).toBe('n0    ok  ?   ok');
   expect(reachabilityProblems(names, rows)).toEqual([]);

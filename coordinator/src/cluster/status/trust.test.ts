@@ -42,7 +42,7 @@ test.each([
   expect(diagnose(kinds).hidesQuorum).toBe(expected);
 });
 
-test('another server at the address of a host that was given up does not block a recovery', () => {
+test('another server at the address of a node passed to --give-up does not block a recovery', () => {
   expect(() => refuseTlsFailure(members('leaderless tls down'))).toThrow('TLS');
   expect(() => refuseTlsFailure(members('leaderless tls down'), ['n1', 'n2'])).not.toThrow();
 });

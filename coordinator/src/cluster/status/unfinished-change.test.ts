@@ -19,7 +19,7 @@ test('a killed change is reported across unrelated commands, but not while the l
   expect(await state.whileLocked('test', () => unfinishedChange(state))).toBeUndefined();
 });
 
-test('a later change supersedes it', async () => {
+test('a later change supersedes an unfinished one', async () => {
   const state = await killedUpgrade();
   await (await beginOperation(state, { action: 'restore', resume: 'coordinator restore --resume' })).finish(
     'ok',
@@ -27,7 +27,7 @@ test('a later change supersedes it', async () => {
   expect(await unfinishedChange(state)).toBeUndefined();
 });
 
-test('a repeated run with nothing to do settles it', async () => {
+test('a rerun with nothing to do clears an unfinished change', async () => {
   const state = await killedUpgrade();
   await settleInterrupted(state, 'upgrade');
   expect(await unfinishedChange(state)).toBeUndefined();

@@ -1,4 +1,4 @@
-/** Follows a shared certificate through a real state directory, with stand-ins for the agents. */
+/** Tests the lifecycle of a shared certificate with a real state directory and fake agents. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -37,8 +37,8 @@ const repaired = (members: Member[]) =>
     member.name === 'n1' ? { ...member, id: 'ab'.repeat(8) as unknown as Member['id'] } : member,
   );
 
-describe('the members found', () => {
-  it('are those of the record, before and after the end of the bootstrap', () => {
+describe('member list verification', () => {
+  it('accepts the recorded members, during and after the bootstrap', () => {
     for (const expected of [first, record])
       expect(() =>
         assertMembers(
@@ -48,7 +48,7 @@ describe('the members found', () => {
       ).not.toThrow();
   });
 
-  it('may have another id once the cluster can have healed, and not in a first start', () => {
+  it('accepts a changed member ID after the bootstrap, but not on first start', () => {
     expect(() => assertMembers(view(repaired), record)).not.toThrow();
     expect(() => assertMembers(view(repaired), first)).toThrow(
       expect.objectContaining({
@@ -73,7 +73,7 @@ describe('the members found', () => {
       (all) => [{ ...all[0]!, peerURLs: ['https://10.9.9.9:2380'] }, ...all.slice(1)],
       /10\.9\.9\.9/,
     ],
-  ])('are told where %s', (_name, change, line) => {
+  ])('fails and lists the members if %s', (_name, change, line) => {
     expect(() => assertMembers(view(change), record)).toThrow(
       expect.objectContaining({
         parts: expect.objectContaining({ where: expect.arrayContaining([expect.stringMatching(line)]) }),
@@ -81,7 +81,7 @@ describe('the members found', () => {
     );
   });
 
-  it('of another cluster are refused, whatever their names', () => {
+  it('fails for another cluster ID, even if the member names match', () => {
     expect(() =>
       assertMembers(
         view((all) => all, 'cd'.repeat(8) as never),
@@ -90,7 +90,7 @@ describe('the members found', () => {
     ).toThrow();
   });
 
-  it('need not have a node that was removed on purpose, and may have it still', () => {
+  it('accepts a list with or without a node that an operator removed', () => {
     const without = { ...record, unwanted: ['n2'] };
     expect(() =>
       assertMembers(

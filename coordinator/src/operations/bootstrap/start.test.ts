@@ -20,19 +20,19 @@ function agents(names: readonly string[], refusing?: string) {
   return { links, calls };
 }
 
-it('starts the first by peer URL alone, and the others when its log is there', async () => {
+it('starts the member with the lowest peer URL first, and the others once its WAL exists', async () => {
   const { links, calls } = agents(['c', 'a', 'b']);
   await startMembers(links, 'id');
   expect(calls).toEqual(['a etcd.start', 'a node.observe', 'a node.observe', 'c etcd.start', 'b etcd.start']);
 });
 
-it('starts the others where the first refuses, and says so', async () => {
+it('starts the other members and reports the error if the first agent refuses', async () => {
   const { links, calls } = agents(['a', 'b', 'c'], 'a');
   await expect(startMembers(links, 'id')).rejects.toThrow(/its data is gone/);
   expect(calls).toEqual(['a etcd.start', 'b etcd.start', 'c etcd.start']);
 });
 
-it('does not hold the others up where the agent of the first hangs', async () => {
+it('starts the other members even if the first agent hangs', async () => {
   const { links, calls } = agents(['hangs', 'x', 'y']);
   void startMembers(links, 'id');
   await expect

@@ -61,7 +61,7 @@ async function recordedFor(...nodes: string[]): Promise<string> {
   return pem;
 }
 
-it('sends the union to current and older agents', async () => {
+it('sends the union of all revoked serials to current and older agents', async () => {
   await addRevocations(state, { etcd: ['01'] });
   expect(await syncRevocations(state, [current({ etcd: ['02'], peer: [] }), older()])).toEqual([]);
   expect(sent).toEqual([
@@ -108,7 +108,7 @@ describe('an older agent', () => {
   });
 });
 
-it('completes an interrupted removal, and spares certificates that others hold too', async () => {
+it('completes an interrupted removal without revoking shared certificates', async () => {
   const own = await recordedFor('gone');
   await recordedFor('gone', 'n1');
   await recordCertificates(state, { node: 'gone' }, [

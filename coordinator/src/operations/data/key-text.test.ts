@@ -4,16 +4,16 @@ import { keyText, parseEscapedKey } from './key-text.js';
 
 it.each<[string, Uint8Array, string]>([
   ['a path', Buffer.from('/kubernetes.io/pods/ä'), '/kubernetes.io/pods/ä'],
-  ['bytes that are no text', Uint8Array.of(0x61, 0xff, 0x00), 'a\\xff\\x00'],
+  ['non-text bytes', Uint8Array.of(0x61, 0xff, 0x00), 'a\\xff\\x00'],
   ['a line feed', Buffer.from('a\nb'), 'a\\x0ab'],
   ['a backslash', Buffer.from('a\\xff'), 'a\\\\xff'],
-  ['what turns the line around', Buffer.from('a\u202eb'), 'a\\xe2\\x80\\xaeb'],
-])('%s is written so that it can be read and typed', (_name, key, text) => {
+  ['a right-to-left override', Buffer.from('a\u202eb'), 'a\\xe2\\x80\\xaeb'],
+])('a key with %s is printed as readable text that parses back', (_name, key, text) => {
   expect(keyText(key)).toBe(text);
   expect([...parseEscapedKey(text)]).toEqual([...key]);
 });
 
-it('every key comes back from its text', () => {
+it('every key round-trips through its text form', () => {
   const keys = fc.oneof(
     fc.uint8Array(),
     fc
@@ -27,6 +27,6 @@ it('every key comes back from its text', () => {
   );
 });
 
-it.each(['a\\', '\\q', '\\x4', '\\xzz'])('%s is refused: what it stands for would be a guess', (text) => {
+it.each(['a\\', '\\q', '\\x4', '\\xzz'])('the invalid escape in %s is rejected', (text) => {
   expect(() => parseEscapedKey(text)).toThrow('backslash');
 });

@@ -40,7 +40,7 @@ describe('common layouts', () => {
     ['debian', 'degraded', ['openAccess', 'plaintextPeer', 'plaintextClient', 'authenticationDisabled']],
     ['pigsty', 'ok', ['sharedCa', 'versionAuthBypass']],
     ['kubeadm', 'ok', ['sharedCa', 'authenticationDisabled']],
-  ] as const)('%s: findings, exit status and a valid topology', (name, exit, expected) => {
+  ] as const)('%s yields the expected findings, exit status and a valid topology', (name, exit, expected) => {
     const facts = factsOf(layouts[name]);
     expect(ids(facts)).toEqual(expected);
     expect(planInspection(facts).exit).toBe(exit);
@@ -104,7 +104,7 @@ describe('common layouts', () => {
   });
 });
 
-describe('problems in an otherwise sound cluster', () => {
+describe('problems in an otherwise healthy cluster', () => {
   const sound = factsOf(layouts.kubeadm);
   const etcd = sound.hosts[0]!.etcds[0]!;
   const withEtcds = (...changes: Partial<EtcdFacts>[]) => ({
@@ -166,7 +166,7 @@ describe('problems in an otherwise sound cluster', () => {
     ],
     ['versionUnsafe', factsOf({ ...layouts.kubeadm, version: '3.5.2' })],
     ['versionUnsupported', factsOf({ ...layouts.kubeadm, version: '3.2.15' })],
-  ])('%s', (id, change) => {
+  ])('reports only %s', (id, change) => {
     expect(ids({ ...sound, ...change }).filter((each) => !ids(sound).includes(each))).toEqual([id]);
   });
 

@@ -41,7 +41,7 @@ const all = [
   calls.diagnose(),
 ];
 
-it('what a remote shell gets are plain words only', () => {
+it('remote commands contain no shell metacharacters', () => {
   for (const { program, args } of all) {
     const remote = args.slice(args.indexOf('--') + (program === 'scp' ? 3 : 2));
     expect(() => checkedRemoteArgs(remote)).not.toThrow();
@@ -64,11 +64,11 @@ it.each([
   '{a,b}',
   '\\',
   '',
-])('a word that a shell would read something into is not sent: %j', (word) => {
+])('an argument that a shell would interpret is rejected: %j', (word) => {
   expect(() => checkedRemoteArgs(['echo', word])).toThrow('unsafe argument');
 });
 
-it('every call asks nobody, and the options of the operator come before ours', () => {
+it("every call uses batch mode, and the operator's ssh options precede the defaults", () => {
   for (const { args } of all) {
     const options = args.flatMap((word, at) => (args[at - 1] === '-o' ? [word] : []));
     expect(options.slice(0, 2)).toEqual(['BatchMode=yes', 'ProxyJump=bastion']);
@@ -79,7 +79,7 @@ it('every call asks nobody, and the options of the operator come before ours', (
   }
 });
 
-it('the token goes through standard input to one fixed command, as root', () => {
+it('the token is passed on stdin to a fixed command that runs as root', () => {
   const { args, input } = calls.token();
   expect(args.slice(args.indexOf('192.168.124.22') + 1)).toEqual([
     'sudo',
@@ -93,14 +93,14 @@ it('the token goes through standard input to one fixed command, as root', () => 
   expect(callsOf('h', settings, 'abc', false).token().args).not.toContain('sudo');
 });
 
-it('a version with letters that some shells read comes out as it went in', () => {
+it('a tilde in a version is encoded for the shell and decoded by the install script', () => {
   const word = calls.install({ kind: 'install', by: 'apt', file }, directory).args.at(-1)!;
   expect(word).toBe('0.1.0%7erc1');
   const decoding = /sed '([^']*%7e[^']*)'/.exec(scripts.installScript)![1]!;
   expect(execFileSync('sed', [decoding], { input: word, encoding: 'utf8' }).trim()).toBe(file.version);
 });
 
-it('IPv6 addresses are written as scp wants them', () => {
+it('IPv6 addresses are bracketed for scp', () => {
   const copy = (host: string) =>
     callsOf(host, settings, 'abc', false).copy({ kind: 'copy', file }, directory).args.at(-1);
   expect(copy('fd00::1')).toBe(`[fd00::1]:${directory}/etcd-agent.deb`);
@@ -108,17 +108,17 @@ it('IPv6 addresses are written as scp wants them', () => {
   expect(copy('etcd0')).toBe(`etcd0:${directory}/etcd-agent.deb`);
 });
 
-it.each(Object.entries(scripts))('%s is a script that a POSIX shell can read', (_, text) => {
+it.each(Object.entries(scripts))('%s is valid POSIX shell syntax', (_, text) => {
   execFileSync('sh', ['-n'], { input: text });
 });
 
-it('the probe script runs on this machine and says all that is asked', () => {
+it('the probe script runs locally and prints the required keys', () => {
   const text = execFileSync('sh', ['-s', '--'], { input: scripts.probeScript, encoding: 'utf8' });
   for (const key of ['begin', 'machine', 'libc', 'user', 'end'])
     expect(text).toMatch(new RegExp(`^probe ${key} \\S`, 'm'));
 });
 
-it('a copied package that is not what was sent is not installed, and its directory goes', () => {
+it('a package with the wrong checksum is not installed, and its upload directory is removed', () => {
   const program = `set -e; bin=$(mktemp -d); dir=$(mktemp -d); echo other > "$dir/etcd-agent.deb"
     for name in apt-get dpkg-deb; do printf '#!/bin/sh\\necho installed anyway\\n' > "$bin/$name"; chmod +x "$bin/$name"; done
     PATH=$bin:$PATH; set +e; set -- apt "$dir" deb aa 0.1.0
@@ -132,23 +132,23 @@ it('a copied package that is not what was sent is not installed, and its directo
 describe.each([
   ['dnf', 'install'],
   ['yum', 'localinstall'],
-])('%s of a host', (by, verb) => {
+])('installation with %s', (by, verb) => {
   const without = `-q -y --disablerepo=* ${verb} FILE`;
   const withThem = `-q -y ${verb} FILE`;
   // Each attempt prints more lines than the error message can show.
   const fails = (why: string) => `seq 1 30; echo ${why}; exit 1`;
 
-  it('whose repositories cannot be read installs the package without them', () => {
+  it('succeeds without repositories if they are unreachable', () => {
     const ran = installed(by, `case $* in *--disablerepo=*) exit 0 ;; esac; ${fails('no metadata')}`);
     expect(ran).toEqual({ status: 0, said: [], asked: [without], cleared: true });
   });
 
-  it('that lacks something the package needs gets it from its repositories', () => {
+  it('falls back to the repositories if a dependency is missing', () => {
     const ran = installed(by, `case $* in *--disablerepo=*) ${fails('nothing provides x')} ;; esac`);
     expect(ran).toEqual({ status: 0, said: [], asked: [without, withThem], cleared: true });
   });
 
-  it('that can do neither says what is missing, why it cannot be had, and all of that is shown', () => {
+  it('prints the errors of both attempts, within the line limit, if both fail', () => {
     const ran = installed(
       by,
       `case $* in *--disablerepo=*) ${fails('missing')} ;; *) ${fails('unread')} ;; esac`,
@@ -166,7 +166,7 @@ describe.each([
 it.each([
   ['dnf', ['-q -y --refresh install etcd-agent', '-q -y install etcd-agent']],
   ['yum', ['-q clean expire-cache', '-q -y install etcd-agent']],
-])('%s asks the repositories for what is new, and takes what it knows where it cannot', (by, asked) => {
+])('%s refreshes repository metadata, and uses the cache if the refresh fails', (by, asked) => {
   const ran = installed(
     by,
     'case $* in *refresh*|*clean*) exit 1 ;; esac',
@@ -209,14 +209,14 @@ function installed(by: string, text: string, script = scripts.installScript) {
   }
 }
 
-it('what is shown can be pasted: a shell reads the same words', () => {
+it('displayed commands are quoted so that they can be pasted into a shell', () => {
   for (const word of ['plain', "it's", 'a b', '$(id)', '`x`', 'ümlaut', '']) {
     expect(execFileSync('sh', ['-c', `printf %s ${quoteForDisplay(word)}`], { encoding: 'utf8' })).toBe(word);
   }
   expect(formatSshCall(calls.token())).toMatch(/enrol --token-file - {4}# the join token/);
 });
 
-it('a person is told the way that was tried', () => {
+it('the suggested manual ssh command has the options that were used', () => {
   expect(manualSshCommand('h', settings)).toBe(
     `ssh -F '/home/ann/my config'\\''s' -o ProxyJump=bastion -o User=ann h`,
   );

@@ -7,13 +7,13 @@ import { diagnose } from './diagnosis.js';
 
 const nodeAddress = nodeAddressesOf(parseTopology(threeNodes, 'c.yaml', () => '').topology)[0]!;
 
-it('a unit that does not run, with the last of its log', () => {
+it('a failed agent unit is reported with the tail of its log', () => {
   const { parts } = diagnose(nodeAddress, 'unit failed\nlog the configuration has problems\n', true);
   expect(parts).toMatchObject({ exit: 'unreachable', what: expect.stringContaining('unit state is failed') });
   expect(parts.where).toContain('agent log: the configuration has problems');
 });
 
-it('a firewall on the host, with its own command for the three ports', () => {
+it('a host firewall is reported with its command for opening the three ports', () => {
   const { parts } = diagnose(nodeAddress, 'unit active\nfirewall firewalld\n', false);
   expect(parts.cause).toContain('firewalld');
   expect(parts.next).toContain(
@@ -24,14 +24,14 @@ it('a firewall on the host, with its own command for the three ports', () => {
   );
 });
 
-it('a firewall somewhere on the way', () => {
+it('a firewall between the hosts is suspected if the host has none', () => {
   expect(diagnose(nodeAddress, 'unit active\n', false).parts).toMatchObject({
     cause: expect.stringContaining('between'),
     next: expect.stringContaining('2379, 2380, 2400'),
   });
 });
 
-it('a port of the topology that the agent does not have', () => {
+it('a non-default agent port in the topology is reported with the required listen setting', () => {
   const { parts } = diagnose({ ...nodeAddress, agentPort: 2500 }, 'unit active\n', true);
   expect(parts.next).toContain('listen: "[::]:2500"');
 });

@@ -50,7 +50,7 @@ it.each([
     'sshd',
   ],
   ['Timeout, server 10.0.0.1 not responding.\n', 'unreachable', 'was lost', 'again'],
-])('%s', (stderr, exit, what, next) => {
+])('classifies the ssh error: %s', (stderr, exit, what, next) => {
   const failure = sshFailure(n0, 'ssh', said(stderr));
   expect(failure?.parts).toMatchObject({
     exit,
@@ -63,17 +63,17 @@ it.each([
   ['scp: Connection closed\n', 'unreachable', 'was lost'],
   ['scp: write remote "/var/tmp/x": Failure\n', 'failed', 'cannot write'],
   ['scp: Received message too long 1416392805\n', 'failed', 'cannot copy files'],
-])('scp: %s', (stderr, exit, what) => {
+])('classifies the scp error: %s', (stderr, exit, what) => {
   const failure = sshFailure(n0, 'scp', said(stderr, 1));
   expect(failure?.parts).toMatchObject({ exit, what: expect.stringContaining(what) });
 });
 
-it('what a program on the host ends with is not ssh’s', () => {
+it('the exit status of a remote command is not treated as an ssh failure', () => {
   expect(sshFailure(n0, 'ssh', said('E: no space', 100))).toBeUndefined();
   expect(sshFailure(n0, 'ssh', said('', 0))).toBeUndefined();
 });
 
-it('a machine without ssh is told what to install, and the way without it', () => {
+it('a missing ssh client is reported with the package to install and the --manual alternative', () => {
   const failure = sshFailure(n0, 'ssh', {
     kind: 'notStarted',
     code: 'ENOENT',

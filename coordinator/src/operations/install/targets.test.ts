@@ -13,16 +13,16 @@ const [first, second] = nodeAddresses;
 const hosts = (names: string[], mapping: string[] = []) =>
   targetsOf(nodeAddresses, names, mapping).map(({ nodeAddress, host }) => `${nodeAddress.name} ${host}`);
 
-it('all nodes at their addresses, or those that are named, each where it is mapped to', () => {
+it('targets default to all nodes at their addresses, and can be selected and mapped to hosts', () => {
   expect(hosts([])).toEqual(nodeAddresses.map(({ name, address }) => `${name} ${address}`));
   expect(hosts([second!.name], [`${second!.name}=ann@bastion-2`])).toEqual([`${second!.name} ann@bastion-2`]);
 });
 
-it.each(['-oProxyCommand=id', 'a b', 'a;b', '$(id)', '', 'a@-b'])('%j is no host', (host) => {
+it.each(['-oProxyCommand=id', 'a b', 'a;b', '$(id)', '', 'a@-b'])('%j is rejected as a host', (host) => {
   expect(() => hosts([], [`${first!.name}=${host}`])).toThrow('NODE=HOST');
 });
 
-it('an unknown node is named', () => {
+it('an unknown node is a usage error that names it', () => {
   expect(() => hosts(['n9'])).toThrow(
     expect.objectContaining({
       parts: expect.objectContaining({
@@ -35,7 +35,7 @@ it('an unknown node is named', () => {
   expect(() => hosts([], ['n9=h'])).toThrow('NODE=HOST');
 });
 
-it('host keys cannot be left unchecked', () => {
+it('host key checking cannot be disabled', () => {
   expect(checkedSshOptions(['Port=2222', 'StrictHostKeyChecking=accept-new'])).toHaveLength(2);
   for (const option of ['StrictHostKeyChecking=no', 'stricthostkeychecking off']) {
     expect(() => checkedSshOptions([option])).toThrow(
@@ -47,7 +47,7 @@ it('host keys cannot be left unchecked', () => {
   expect(() => checkedSshOptions(['Port'])).toThrow('KEY=VALUE');
 });
 
-it('no more than so many run at a time, and outcomes are in order', async () => {
+it('parallel tasks respect the concurrency limit, and results keep the input order', async () => {
   let now = 0;
   let most = 0;
   const outcomes = await inParallel([3, 1, 2, 0], 2, async (n) => {
@@ -61,7 +61,7 @@ it('no more than so many run at a time, and outcomes are in order', async () => 
   expect(most).toBe(2);
 });
 
-it('without ssh there are three commands for each host, and no secret among them', () => {
+it('manual installation prints three commands per host, with no secrets', () => {
   const file = (kind: 'deb' | 'rpm', path: string) => ({
     kind,
     version: '1',

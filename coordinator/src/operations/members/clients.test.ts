@@ -6,7 +6,7 @@ import { applicationsIn, clientNotes, withoutAgents } from './clients.js';
 const nodes = nodeAddresses(3);
 const [first, second] = nodes.map(({ address }) => address);
 
-it('agents, and an etcd that speaks to itself, are no applications; one on the same host is', () => {
+it('connections from agents and etcd itself are not applications, but others from a node are', () => {
   const clients = [
     { address: '10.9.0.1', connections: 2 },
     { address: first!, connections: 2 },
@@ -35,7 +35,7 @@ it('an agent with several connections is not listed as an application, but a cli
   ]);
 });
 
-it('the lines for applications name the members that there will be', () => {
+it('the suggested client endpoints list only the remaining members', () => {
   expect(clientNotes([{ node: 'n0', address: '10.9.0.1', connections: 1 }], nodes.slice(1))).toEqual([
     '10.9.0.1 is connected to n0 (1 connection)',
     'endpoints for kube-apiserver: --etcd-servers=https://10.0.0.11:2379,https://10.0.0.12:2379',

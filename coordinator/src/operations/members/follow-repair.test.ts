@@ -50,31 +50,31 @@ async function after(answers: readonly (HealStatus | undefined)[], timeoutMs = 6
   return { end, notes, seconds: nowMs / 1_000 };
 }
 
-describe('a repair', () => {
-  it('that ends with a healthy member is told with both ids', async () => {
+describe('following a repair', () => {
+  it('returns the old and new member IDs once the member is healthy', async () => {
     const { end } = await after([status(), status({ repair }), status({ repair }), over()]);
     expect(end).toEqual({ kind: 'healthy', oldMemberId, newMemberId });
   });
 
-  it('is not over before its etcd is healthy, and an earlier one does not count', async () => {
+  it('waits until etcd is healthy, and ignores earlier repairs', async () => {
     const { end, notes } = await after([status(), status({ repair }), over('starting'), over()]);
     expect(end.kind).toBe('healthy');
     expect(notes.at(-1)).toBe('repaired; etcd is starting');
   });
 
-  it('goes on while its agent is away', async () => {
+  it('continues while the agent is unreachable', async () => {
     const away = Array.from({ length: 60 }, () => undefined);
     expect((await after([status({ repair }), ...away, over()])).end.kind).toBe('healthy');
   });
 
-  it('that never begins has failed after half a minute, with what it waits for', async () => {
+  it("fails after 30 seconds with the agent's reason if the repair never starts", async () => {
     const waiting = [{ rule: 'replaceMember', reason: 'paused', evidence: { healthy: 1 } }];
     const { end, seconds } = await after([status({ waiting })]);
     expect(end).toEqual({ kind: 'failed', why: 'waiting (replaceMember): paused [healthy=1]' });
     expect(seconds).toBe(30);
   });
 
-  it('that takes too long is given up waiting for, not called failed', async () => {
+  it('reports a timeout, not a failure, if the repair takes too long', async () => {
     const { end } = await after([status({ repair })], 5_000);
     expect(end.kind).toBe('timeout');
   });

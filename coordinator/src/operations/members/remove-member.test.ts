@@ -20,7 +20,7 @@ type Look = 'itself' | 'repaired' | 'none' | 'unread';
 
 /**
  * Sets up three nodes, with n2's host lost. `guards` holds the agents' responses to the dry run and to the actual
- * removal. `looks` holds the member list for each poll; the last entry repeats.
+ * removal. `polls` holds the member list for each poll; the last entry repeats.
  */
 async function setUp(
   guards: readonly [GuardView, GuardView | Error],
@@ -78,8 +78,8 @@ async function setUp(
   return { run, log, unwanted, id: record.members[2]!.memberId };
 }
 
-describe('a member is removed', () => {
-  it('when its node was marked as not wanted, on disk first and then to all, and the guards were asked before', async () => {
+describe('member removal', () => {
+  it('checks the guards, marks the node as unwanted on disk and on all agents, then removes it', async () => {
     const { run, log, id } = await setUp([holds, holds]);
     const outcome = await run();
     expect(outcome.kind).toBe('removed');
@@ -95,14 +95,14 @@ describe('a member is removed', () => {
     ).toEqual(['n2']);
   });
 
-  it('through the agent of a healthy voter', async () => {
+  it('uses the agent of a healthy voter', async () => {
     const { run, log, id } = await setUp([holds, holds], { unhealthy: ['n0', 'n2'] });
     await run();
     expect(log.at(-1)).toBe(`n1 removes ${id}`);
   });
 });
 
-describe('nothing is written or told', () => {
+describe('a refused removal changes nothing', () => {
   it('if a guard fails: the plan has no steps', async () => {
     const facts = { node: 'n2', memberId: repairedId, voter: 'n0', guards: [fails] };
     const outline = removeChange(silentContext(''), 'n2').outline(facts, {
@@ -112,25 +112,25 @@ describe('nothing is written or told', () => {
   });
 
   it.each([
-    ['where no healthy voter has an agent that answers', ['n0', 'n1'], 5],
-    ['without a quorum, whoever else is silent', ['n0', 'n1', 'n2'], 4],
-  ])('%s', async (_name, unhealthy, exitCode) => {
+    ['no healthy voter has a reachable agent', ['n0', 'n1'], 5],
+    ['quorum is lost, regardless of unreachable agents', ['n0', 'n1', 'n2'], 4],
+  ])('if %s', async (_name, unhealthy, exitCode) => {
     const { run, log, unwanted } = await setUp([holds, holds], { unhealthy });
     await expect(run()).rejects.toMatchObject({ exitCode });
     expect([log, await unwanted()]).toEqual([[], []]);
   });
 });
 
-it('a guard that fails only at the removal leaves the member, and the mark, and says so', async () => {
+it('if a guard fails only at the removal, the member remains and the node stays marked as unwanted', async () => {
   const { run, unwanted } = await setUp([holds, fails]);
   expect(await run()).toMatchObject({ kind: 'stillThere', facts: { guards: [fails] } });
   expect(await unwanted()).toEqual(['n2']);
 });
 
-describe('where the link broke after the removal was asked for', () => {
+describe('if the removal request fails', () => {
   const broken = new Error('the link broke');
 
-  it('and the member is listed still, nobody can tell: the agent may be at it', async () => {
+  it('the outcome is unknown while the member is listed, because the agent may still remove it', async () => {
     const { run, unwanted } = await setUp([holds, broken]);
     const outcome = await run();
     expect([outcome.kind, outcome.facts.guards.at(-1)]).toEqual([
@@ -146,30 +146,30 @@ describe('where the link broke after the removal was asked for', () => {
     expect(notes?.at(-1)).toMatch(/^next: coordinator member list; .*coordinator member remove n2/);
   });
 
-  it('and the list shows that it is gone, it is removed', async () => {
+  it('the outcome is "removed" if the member is no longer listed', async () => {
     const { run, id } = await setUp([holds, broken], { looks: ['itself', 'itself', 'itself', 'none'] });
     expect(await run()).toMatchObject({ kind: 'removed', facts: { memberId: id } });
   });
 
-  it('and no current list can be read, nobody can tell', async () => {
+  it('the outcome is unknown if the member list cannot be read', async () => {
     const { run } = await setUp([holds, broken], { looks: ['itself', 'itself', 'itself', 'unread'] });
     expect((await run()).kind).toBe('unknown');
   });
 
-  it('but an agent that refused has removed nothing', async () => {
+  it('the member is reported as still present if the agent refused the request', async () => {
     const { run } = await setUp([holds, new Fault('refused', 'the members cannot be read')]);
     expect((await run()).kind).toBe('stillThere');
   });
 });
 
-it('a call that etcd did not confirm is looked after in the list', async () => {
+it('a removal that etcd did not confirm is verified against the member list', async () => {
   const etcd: GuardView = { guard: 'etcd', ok: false, reason: 'deadline' };
   const { run } = await setUp([holds, etcd], { looks: ['itself', 'itself', 'itself', 'none'] });
   expect((await run()).kind).toBe('removed');
 });
 
-describe('where the own repair of the node changes the list meanwhile', () => {
-  it('a member that came while the person was asked is left alone, and that is said', async () => {
+describe("if the node's own repair changes the member list during a removal", () => {
+  it('a member that joined during the confirmation prompt is reported and not removed', async () => {
     const { run, log, unwanted } = await setUp([holds, holds], { looks: ['none', 'repaired'] });
     const outcome = await run();
     expect(outcome).toMatchObject({ kind: 'changed', facts: { memberId: null }, nowId: repairedId });
@@ -179,13 +179,13 @@ describe('where the own repair of the node changes the list meanwhile', () => {
     expect(notes?.join()).toContain('coordinator member remove n2');
   });
 
-  it('and so is one under another id than was confirmed', async () => {
+  it('a member whose ID differs from the confirmed ID is not removed', async () => {
     const { run, unwanted } = await setUp([holds, holds], { looks: ['itself', 'repaired'] });
     expect(await run()).toMatchObject({ kind: 'changed', nowId: repairedId });
     expect(await unwanted()).toEqual([]);
   });
 
-  it('a member that came before the node heard that it is not wanted is removed, through the guards', async () => {
+  it('a member that joined before the node was notified is removed, subject to the guards', async () => {
     const { run, log } = await setUp([holds, holds], { looks: ['none', 'none', 'repaired'] });
     expect(await run()).toMatchObject({ kind: 'removed', facts: { memberId: repairedId, guards: [holds] } });
     expect(log.at(-1)).toBe(`n0 removes ${repairedId}`);
@@ -193,13 +193,13 @@ describe('where the own repair of the node changes the list meanwhile', () => {
     expect(await refused.run()).toMatchObject({ kind: 'stillThere', facts: { memberId: repairedId } });
   });
 
-  it('without a current list after the mark nobody says that it is removed', async () => {
+  it('the outcome is unknown if the list cannot be read after the node is marked', async () => {
     const { run, unwanted } = await setUp([holds, holds], { looks: ['none', 'none', 'unread'] });
     expect([(await run()).kind, await unwanted()]).toEqual(['unknown', ['n2']]);
   });
 });
 
-it('a node that is not in the list any more is only marked', async () => {
+it('a node that is no longer a member is only marked as unwanted', async () => {
   const { run, log, unwanted } = await setUp([holds, holds], { looks: ['none'] });
   expect(await run()).toMatchObject({ kind: 'removed', facts: { memberId: null } });
   expect(log.sort()).toEqual(['n0 hears of n2 (on disk: n2)', 'n1 hears of n2 (on disk: n2)']);

@@ -71,13 +71,16 @@ it('audits a refusal by the agent', async () => {
 it.each([
   ['ok', repair],
   ['failed', null],
-])('a failed request counts only if the repair has started: %s', async (outcome, repair) => {
-  const records = await replace({
-    'member.replace': ({ dryRun }) => (dryRun ? answer(false) : broken()),
-    'heal.status': () => healStatusOf('n2', { repair }),
-  });
-  expect(records).toMatchObject([{ outcome }]);
-});
+])(
+  'a request that loses its connection succeeds only if the repair has started: %s',
+  async (outcome, repair) => {
+    const records = await replace({
+      'member.replace': ({ dryRun }) => (dryRun ? answer(false) : broken()),
+      'heal.status': () => healStatusOf('n2', { repair }),
+    });
+    expect(records).toMatchObject([{ outcome }]);
+  },
+);
 
 it('keeps a healthy member whose installed etcd could not rejoin', async () => {
   const seen = {

@@ -4,7 +4,7 @@ import type { ClusterView } from '../../cluster/core/probe-members.js';
 import { bootstrappedTestCluster } from '../../testing/fake-agents.js';
 import { waitForVoter } from './wait-for-voter.js';
 
-/** Simulates three nodes. `healthyByLook` lists the healthy nodes for each poll; the last entry repeats. */
+/** Simulates three nodes. `healthyByPoll` lists the healthy nodes for each poll; the last entry repeats. */
 async function seen(healthyByLook: readonly (readonly string[])[], except = 'n2') {
   const { cluster, record } = await bootstrappedTestCluster();
   const members = record.members.map(({ name, memberId, peerURLs }) => ({
@@ -39,21 +39,21 @@ async function seen(healthyByLook: readonly (readonly string[])[], except = 'n2'
   return { healthy, looks, nowMs, notes };
 }
 
-it('one look is enough where a voter is well', async () => {
+it('returns after one poll if a voter is healthy', async () => {
   expect(await seen([['n0', 'n1']])).toEqual({ healthy: ['n0', 'n1'], looks: 1, nowMs: 0, notes: [] });
 });
 
-it('an election is waited for, and that is said', async () => {
+it('waits for an election and reports the wait', async () => {
   const { healthy, looks, notes } = await seen([[], [], ['n1']]);
   expect([healthy, looks]).toEqual([['n1'], 3]);
   expect(notes[0]).toMatch(/no voter .* up to 10 s/);
 });
 
-it('the member that is to be changed is nobody to ask', async () => {
+it('ignores the member that is being changed', async () => {
   expect((await seen([['n2'], ['n2', 'n0']])).looks).toBe(2);
 });
 
-it('a lost quorum is not waited for longer than ten seconds', async () => {
+it('waits at most ten seconds if quorum is lost', async () => {
   const { healthy, nowMs } = await seen([[]]);
   expect([healthy, nowMs]).toEqual([[], 10_000]);
 });

@@ -18,7 +18,7 @@ test.each([
   [5, 4, 1],
   [5, 3, 0],
   [5, 2, 0],
-])('of %i nodes, a restore on %i can finish without %i', (all, participating, expected) => {
+])('in a cluster of %i nodes, a restore on %i tolerates the loss of %i', (all, participating, expected) => {
   expect(dispensable(all, participating)).toBe(expected);
 });
 

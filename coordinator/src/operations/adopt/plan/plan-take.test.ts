@@ -63,7 +63,7 @@ const withEndpoint = (change: object): Facts => ({
 });
 
 describe('the derived topology', () => {
-  test.each(Object.entries(layouts))('%s is taken with its data directory', (_name, layout) => {
+  test.each(Object.entries(layouts))('keeps the data directory of the %s layout', (_name, layout) => {
     expect(plan(factsOf(layout))).toMatchObject({
       nodes: ['etcd0', 'etcd1', 'etcd2'],
       completes: true,
@@ -81,20 +81,20 @@ describe('the derived topology', () => {
     expect(topology.etcd.options).toEqual({ ETCD_METRICS: 'basic' });
   });
 
-  test('the operator chooses the value of an option that differs between members', () => {
+  test("uses the operator's value for an option that differs between members", () => {
     const facts = withSetting('ETCD_LISTEN_METRICS_URLS', 'http://10.0.0.2:2381');
     const options = { ETCD_LISTEN_METRICS_URLS: 'http://0.0.0.0:2381' };
     const { topology } = plan(facts, { own: { etcd: { options } }, drop: ['listen-metrics-urls'] });
     expect(topology.etcd.options).toMatchObject(options);
   });
 
-  test('members with swapped names get the names of the nodes at their addresses', () => {
+  test('names members after the nodes at their addresses if the names are swapped', () => {
     const members = base.members.map((member, at) => ({ ...member, name: `etcd${2 - at}` }));
     expect(plan({ ...base, members }).topology.nodes).toMatchObject(stored.nodes);
   });
 });
 
-describe('refusals', () => {
+describe('adoption checks', () => {
   const manifest = '/etc/kubernetes/manifests/etcd.yaml';
   const changed = withEtcd(() => ({
     files: [{ path: '/etc/etcd.env', role: 'environment', isChanged: true }],
@@ -129,12 +129,12 @@ describe('refusals', () => {
         listeners: [...listeners, { url: 'https://10.0.0.2:4001', kind: 'client', clients: [] }],
       })),
     ],
-  ])('%s', (_name, facts) => {
-    // Every host is checked, even if only one is to be taken.
+  ])('a cluster with %s is refused', (_name, facts) => {
+    // Every host is checked, even if only one is being adopted.
     expect(refused(facts, { node: 'etcd0' })).toEqual(['etcd1']);
   });
 
-  test('mixed and unsupported versions', () => {
+  test('mixed and unsupported etcd versions are refused', () => {
     expect(refused(withEndpoint({ version: '3.5.17' }))).toEqual(['cluster']);
     expect(refused(factsOf({ ...layouts.runbook, version: '3.2.32' }))).toHaveLength(3);
   });
@@ -172,7 +172,7 @@ describe('refusals', () => {
     });
   });
 
-  test('fewer than three members need accepted downtime', () => {
+  test('a cluster with fewer than three members requires --allow-downtime', () => {
     const two = {
       ...base,
       members: base.members.slice(0, 2),
@@ -184,7 +184,7 @@ describe('refusals', () => {
     expect(plan(two, { own, allowDowntime: true }).nodes).toHaveLength(2);
   });
 
-  test('a rerun skips the taken nodes, whose files the agent has rewritten', () => {
+  test('a rerun skips adopted nodes, whose files the agent has rewritten', () => {
     expect(plan(changed, { taken: ['etcd1'] })).toMatchObject({ nodes: ['etcd0', 'etcd2'], completes: true });
   });
 });

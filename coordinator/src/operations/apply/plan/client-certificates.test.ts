@@ -7,11 +7,14 @@ test.each([
   ['ignore', 'require', ['without a certificate']],
   [undefined, 'require', ['kube-apiserver']],
   ['require', 'ignore', ['revocation']],
-] as const)('a change from %s to %s names the affected clients', (before, after, words) => {
-  const text = clientCertificateWarnings(before, after, ['192.0.2.7']).join('\n');
-  for (const word of words) expect(text).toContain(word);
-  expect(text.includes('--no-cn')).toBe(after === undefined);
-});
+] as const)(
+  'changing the client certificate mode from %s to %s warns about the affected clients',
+  (before, after, words) => {
+    const text = clientCertificateWarnings(before, after, ['192.0.2.7']).join('\n');
+    for (const word of words) expect(text).toContain(word);
+    expect(text.includes('--no-cn')).toBe(after === undefined);
+  },
+);
 
 test('an unchanged setting causes no warning', () => {
   expect(clientCertificateWarnings('require', 'require', ['192.0.2.7'])).toEqual([]);

@@ -137,13 +137,13 @@ it('the advice for omitted nodes names all of them', () => {
   });
 });
 
-it('members that are down leave first, and healthy ones after the restarts', () => {
+it('members that are down are removed first, and healthy ones after the restarts', () => {
   expect(
     plan(five, topologyOf(3, 'snapshotCount: 5000'), { remove: ['n3', 'n4'], down: ['n4'] }),
   ).toMatchObject({ removeFirst: ['n4'], restarts: all, removeLast: ['n3'] });
 });
 
-it('a removal that would fail second is refused before the first', () => {
+it('no member is removed if a later removal in the plan would be refused', () => {
   expect(plan(five, three, { remove: ['n3', 'n4'], down: ['n1'] })).toMatchObject({
     exit: 'refused',
     what: expect.stringContaining('removing n4'),
@@ -156,7 +156,7 @@ it('a plan that needs newer agents is refused', () => {
   expect(plan(three, topologyOf(3, 'clientPort: 2479'), { level: 1 })).toMatchObject(refusal);
 });
 
-it('a voter that is down is moved, and a learner is not', () => {
+it('the address of a member that is down can be changed for a voter, but not for a learner', () => {
   const moved = topologyOf(3, '', [2]);
   expect(plan(three, moved, { down: ['n2'] })).toMatchObject({ repairs: ['n2'] });
   expect(plan(three, moved, { down: ['n2'], learner: 'n2' })).toMatchObject({
@@ -165,7 +165,7 @@ it('a voter that is down is moved, and a learner is not', () => {
   });
 });
 
-it('the previous file restarts only the members that an unfinished apply has changed', () => {
+it('reapplying the previous file restarts only the members that an unfinished apply has changed', () => {
   const rollout = [{ node: 'n1', settings: tuningOf(topologyOf(3, 'snapshotCount: 5000')) }];
   expect(plan(three, three, { record: { rollout }, down: all })).toMatchObject({
     restarts: ['n1'],

@@ -15,7 +15,7 @@ test('the topology from adopt inspect is refused for the adopted cluster, even a
   expect(apply(`# My notes\n${inspected}healing: { mode: heal }\n`, { clusterId })).toThrow(refusal);
 });
 
-test('it is accepted before the adoption, for another cluster, and without its comment', () => {
+test('that topology is accepted before adoption, for another cluster, or without its header comment', () => {
   expect(apply(inspected, undefined)).not.toThrow();
   expect(apply(inspected, { clusterId: '1234' })).not.toThrow();
   expect(apply(inspected.replace(/^.*\n/, ''), { clusterId })).not.toThrow();

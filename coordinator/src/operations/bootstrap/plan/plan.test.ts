@@ -43,8 +43,8 @@ const excused = ({ record }: Situation): readonly string[] => [
   ...(record?.replaces ?? []).map(({ node }) => node),
 ];
 
-describe('a bootstrap, whatever it finds', () => {
-  it('either refuses with reasons and a next step for each, or has steps that end in a proof', () => {
+describe('a bootstrap plan for any situation', () => {
+  it('either refuses, with a next step for each reason, or ends with verification', () => {
     fc.assert(
       fc.property(anySituation, (situation) => {
         const plan = planBootstrap(situation);
@@ -60,7 +60,7 @@ describe('a bootstrap, whatever it finds', () => {
     );
   });
 
-  it('is the same for the same situation, and plain JSON', () => {
+  it('is deterministic and serializable as JSON', () => {
     fc.assert(
       fc.property(anySituation, (situation) => {
         const plan = planBootstrap(situation);
@@ -72,7 +72,7 @@ describe('a bootstrap, whatever it finds', () => {
     );
   });
 
-  it('refuses a data dir that is not its own, on whichever node', () => {
+  it('refuses if any node has a foreign data directory', () => {
     fc.assert(
       fc.property(anySituation, (situation) => {
         const foreign = situation.nodes.some(
@@ -84,7 +84,7 @@ describe('a bootstrap, whatever it finds', () => {
     );
   });
 
-  it('never starts empty what was a member of a finished cluster', () => {
+  it('never starts a member of a bootstrapped cluster without its data', () => {
     fc.assert(
       fc.property(anySituation, (situation) => {
         if (situation.record?.completedAt === undefined) return;
@@ -100,7 +100,7 @@ describe('a bootstrap, whatever it finds', () => {
     );
   });
 
-  it('never starts empty what the running members know as started', () => {
+  it('never starts a member without its data if its peers report that it has started before', () => {
     fc.assert(
       fc.property(anySituation, (situation) => {
         if (situation.record === undefined || situation.reset) return;
@@ -116,7 +116,7 @@ describe('a bootstrap, whatever it finds', () => {
     );
   });
 
-  it('never resets a finished cluster', () => {
+  it('never resets a bootstrapped cluster', () => {
     fc.assert(
       fc.property(anySituation, (situation) => {
         if (situation.record?.completedAt !== undefined && situation.reset)
@@ -126,7 +126,7 @@ describe('a bootstrap, whatever it finds', () => {
     );
   });
 
-  it('moves data aside only for a reset, and only that of the recorded bootstrap', () => {
+  it('quarantines data only for a reset, and only data of the recorded bootstrap', () => {
     fc.assert(
       fc.property(anySituation, (situation) => {
         for (const step of steps(situation)) {
@@ -143,7 +143,7 @@ describe('a bootstrap, whatever it finds', () => {
     );
   });
 
-  it('enrols, moves aside, installs, checks, certifies, configures, starts and verifies in this order, and records before it configures', () => {
+  it('orders its steps from enrollment to verification, and saves the record before configuring', () => {
     const order: BootstrapStep['kind'][] = [
       'enrol',
       'quarantine',
@@ -173,7 +173,7 @@ describe('a bootstrap, whatever it finds', () => {
     );
   });
 
-  it('has a record before it configures or starts, and checks every node before it starts any', () => {
+  it('creates a record for a new cluster, and runs preflight on every node if it starts any', () => {
     fc.assert(
       fc.property(anySituation, (situation) => {
         const found = kinds(situation);
@@ -191,7 +191,7 @@ describe('a bootstrap, whatever it finds', () => {
     );
   });
 
-  it('never starts a second etcd where one runs, but for a bootstrap that begins anew', () => {
+  it('never starts etcd on a node where it is running, except in a new bootstrap', () => {
     fc.assert(
       fc.property(anySituation, (situation) => {
         if (situation.record === undefined || situation.reset) return;
@@ -202,7 +202,7 @@ describe('a bootstrap, whatever it finds', () => {
     );
   });
 
-  it('takes a new token only where there is no record or the old one was given up', () => {
+  it('generates a new cluster token only if there is no record or on a reset', () => {
     fc.assert(
       fc.property(anySituation, (situation) => {
         const anew = steps(situation).some((step) => step.kind === 'record' && step.what === 'new');
@@ -212,7 +212,7 @@ describe('a bootstrap, whatever it finds', () => {
     );
   });
 
-  it('starts nothing on a node that knows a newer generation or another bootstrap', () => {
+  it('refuses if a node has a newer generation or belongs to another bootstrap', () => {
     fc.assert(
       fc.property(anySituation, (situation) => {
         const { record } = situation;
@@ -232,8 +232,8 @@ describe('a bootstrap, whatever it finds', () => {
   });
 });
 
-describe('a node that was removed on purpose', () => {
-  it('is never enrolled, certified, started or waited for, and what it has lost stops nobody', () => {
+describe('a node that an operator removed', () => {
+  it('is never enrolled, certified, started or verified, and its data loss causes no refusal', () => {
     fc.assert(
       fc.property(anySituation, (situation) => {
         for (const name of situation.record?.unwanted ?? []) {
@@ -249,7 +249,7 @@ describe('a node that was removed on purpose', () => {
     );
   });
 
-  it('and whose host is gone leaves the others to be started and verified', () => {
+  it('does not block configuring and verifying the other nodes if its host is gone', () => {
     const record = { ...recordOf(nodeAddresses(3), true), unwanted: ['n2'] };
     const nodes = healthy(3).nodes.map(
       (node): NodeSituation =>
@@ -262,7 +262,7 @@ describe('a node that was removed on purpose', () => {
   });
 });
 
-describe('a host that was reinstalled', () => {
+describe('a reinstalled host', () => {
   const all = nodeAddresses(3);
   const fresh: Partial<NodeObservation> = {
     spec: { kind: 'none' },
@@ -279,14 +279,14 @@ describe('a host that was reinstalled', () => {
     ...change,
   });
 
-  it('is refused without a word of its member, and the way back is named', () => {
+  it('is refused with advice to run token --replace if no replacement is recorded', () => {
     const plan = planBootstrap(situation({}));
     expect(plan.kind === 'refuse' && plan.refusals[0]?.next).toMatch(
       /^if .*: coordinator token n1 --replace, /,
     );
   });
 
-  it('and is to take its place is checked, certified and configured, and left to start by itself', () => {
+  it('is checked, certified and configured if it replaces a member, and its agent starts etcd', () => {
     const replaces = [{ node: 'n1', memberId: record.members[1]!.memberId }];
     const replaced = situation({ record: { ...record, replaces }, specsDiffer: true });
     expect(kinds(replaced)).toEqual(['record', 'configure', 'preflight', 'certify', 'configure', 'verify']);
@@ -295,7 +295,7 @@ describe('a host that was reinstalled', () => {
   });
 });
 
-it('a finished cluster whose node has lost its data is left to the agent there', () => {
+it("data loss on one node of a bootstrapped cluster is refused and left to that node's agent", () => {
   const all = nodeAddresses(3);
   const record = recordOf(all, true);
   const gone: Partial<NodeObservation> = {
@@ -311,7 +311,7 @@ it('a finished cluster whose node has lost its data is left to the agent there',
   ]);
 });
 
-it('a finished cluster that has lost the data of its majority is told how it is recovered', () => {
+it('data loss on a majority of a bootstrapped cluster is refused with advice to run recover', () => {
   const all = nodeAddresses(3);
   const record = recordOf(all, true);
   const gone: Partial<NodeObservation> = {
@@ -328,7 +328,7 @@ it('a finished cluster that has lost the data of its majority is told how it is 
   ]);
 });
 
-describe('a bootstrap of', () => {
+describe('the bootstrap plan', () => {
   const three = nodeAddresses(3);
   const unfinished = recordOf(three, false);
   const fresh: Partial<NodeObservation> = {
@@ -343,7 +343,7 @@ describe('a bootstrap of', () => {
     ...change,
   });
 
-  it('fresh hosts with tokens does everything, in order', () => {
+  it('runs every step in order for new hosts with join tokens', () => {
     const nodes = three.map((nodeAddress): NodeSituation => ({ nodeAddress, kind: 'toEnrol' }));
     expect(kinds(situation(nodes, { record: undefined }))).toEqual([
       'enrol',
@@ -356,7 +356,7 @@ describe('a bootstrap of', () => {
     ]);
   });
 
-  it('a healthy finished cluster only verifies', () => {
+  it('only verifies a healthy bootstrapped cluster', () => {
     for (const count of [1, 3, 5]) expect(kinds(healthy(count))).toEqual(['verify']);
   });
 
@@ -373,19 +373,16 @@ describe('a bootstrap of', () => {
       },
     ],
     ['that has no peer certificate', { certificates: [] }],
-  ])(
-    'a finished cluster with a running node %s certifies that one and leaves etcd alone',
-    (_what, change) => {
-      const nodes = three.map((nodeAddress, index) =>
-        linked(snapshotOf(nodeAddress, recordOf(three, true), index === 1 ? change : {}), nodeAddress),
-      );
-      const resumed = situation(nodes, {});
-      expect(kinds(resumed)).toEqual(['certify', 'verify']);
-      expect(nodesOf(resumed, 'certify')).toEqual(['n1']);
-    },
-  );
+  ])('issues certificates, without restarting etcd, to a running node %s', (_what, change) => {
+    const nodes = three.map((nodeAddress, index) =>
+      linked(snapshotOf(nodeAddress, recordOf(three, true), index === 1 ? change : {}), nodeAddress),
+    );
+    const resumed = situation(nodes, {});
+    expect(kinds(resumed)).toEqual(['certify', 'verify']);
+    expect(nodesOf(resumed, 'certify')).toEqual(['n1']);
+  });
 
-  it('a finished cluster whose node writes damaged files anew itself only verifies', () => {
+  it('only verifies if nodes have damaged files that their agents can rewrite', () => {
     const damaged: Partial<NodeObservation> = { files: { kind: 'damaged', which: ['/etc/etcd/etcd.pem'] } };
     const nodes = three.map((nodeAddress) =>
       linked(snapshotOf(nodeAddress, recordOf(three, true), damaged), nodeAddress),
@@ -393,7 +390,7 @@ describe('a bootstrap of', () => {
     expect(kinds(situation(nodes, {}))).toEqual(['verify']);
   });
 
-  it('a finished cluster with one member stopped starts that one', () => {
+  it('starts only the stopped member of a bootstrapped cluster', () => {
     const nodes = three.map((nodeAddress, index) =>
       linked(
         snapshotOf(nodeAddress, recordOf(three, true), index === 1 ? { service: { kind: 'inactive' } } : {}),
@@ -405,7 +402,7 @@ describe('a bootstrap of', () => {
     expect(nodesOf(resumed, 'start')).toEqual(['n1']);
   });
 
-  it('nodes of which one heard of the record and two did not goes on with the same record', () => {
+  it('resumes with the same record if only one node has received its spec', () => {
     const nodes = three.map((nodeAddress, index) =>
       linked(
         snapshotOf(nodeAddress, unfinished, {
@@ -422,7 +419,7 @@ describe('a bootstrap of', () => {
     expect(nodesOf(resumed, 'configure')).toEqual(['n1', 'n2']);
   });
 
-  it('a node that another coordinator bootstrapped refuses and names it', () => {
+  it('refuses and names a node that another coordinator bootstrapped', () => {
     const record = { ...recordOf(three, false), bootstrapId: otherBootstrap };
     const nodes = three.map((nodeAddress, index) =>
       linked(snapshotOf(nodeAddress, record, index === 2 ? {} : fresh), nodeAddress),
@@ -432,14 +429,14 @@ describe('a bootstrap of', () => {
     ]);
   });
 
-  it('an edited list of members refuses without touching a node', () => {
+  it('refuses if the members in the topology differ from the record', () => {
     const record = recordOf(nodeAddresses(4).slice(1), false);
     const [only, ...more] = refusals(healthy(3, { record }));
     expect(more).toEqual([]);
     expect(only).toContain('members or peer URLs in the topology differ');
   });
 
-  it('an unfinished one given up moves its data aside and begins with a new token', () => {
+  it('quarantines the data and starts over when an unfinished bootstrap is reset', () => {
     const nodes = three.map((nodeAddress) =>
       linked(
         snapshotOf(nodeAddress, unfinished, { service: { kind: 'failed' }, conf: { kind: 'missing' } }),
@@ -463,7 +460,7 @@ describe('a bootstrap of', () => {
     });
   });
 
-  it('a finished one refuses to be given up, and says what that would do', () => {
+  it('refuses to reset a bootstrapped cluster and explains the consequence', () => {
     expect(refusals(healthy(3, { reset: true }))[0]).toContain('would destroy a live cluster');
   });
 });

@@ -44,10 +44,13 @@ it.each<[Application, string]>([
   expect(refusal(facts({ applications: [application] }))?.next).toContain(advice);
 });
 
-it.each(['3.4.20', '3.4.21', '3.5.5'])('refuses on etcd %s, but can disable', (version) => {
-  expect(refusal(facts({}, version))?.what).toContain('becomes inconsistent');
-  expect(planDisable(facts({ access: { ...access, enabled: true } }, version)).steps).toContain('disable');
-});
+it.each(['3.4.20', '3.4.21', '3.5.5'])(
+  'refuses to enable authentication on etcd %s, but can disable it',
+  (version) => {
+    expect(refusal(facts({}, version))?.what).toContain('becomes inconsistent');
+    expect(planDisable(facts({ access: { ...access, enabled: true } }, version)).steps).toContain('disable');
+  },
+);
 
 it.each([
   ['3.4.45', '3.5.37'],

@@ -56,12 +56,12 @@ function plan(lines: readonly string[], desired: Partial<DesiredState> = {}, add
   }
 }
 
-it('installs and enrols a bare host, and leaves a member alone', () => {
+it('installs and enrolls a new host, and leaves an existing member unchanged', () => {
   expect(plan([])).toEqual(['copy', 'install', 'token', 'enable', 'answer']);
   expect(plan([...member('aa'), 'etcd.active active'], { enrolled: true })).toEqual([]);
 });
 
-it('tells a previously removed node from a member of another cluster with the same names', () => {
+it('distinguishes a removed node from a member of another cluster with the same names', () => {
   expect(plan(member('aa'))).toEqual(['token', 'answer']);
   expect(plan(member('bb'))).toBe('refused');
 });

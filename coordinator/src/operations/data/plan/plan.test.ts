@@ -13,7 +13,7 @@ it.each([
   ['a/b/c', 2, 'a/b'],
   ['//a', 1, '/'],
   ['plain', 3, 'plain'],
-])('%s at depth %d is counted below %s', (key, depth, group) => {
+])('%s at depth %d is grouped under %s', (key, depth, group) => {
   expect(text(groupOf(Buffer.from(key), depth))).toBe(group);
 });
 
@@ -23,11 +23,11 @@ it.each([
   ['/kubernetes.io/', 1],
   ['/kubernetes.io/pods', 2],
   ['a', 1],
-])('%j names %d segments', (prefix, segments) => {
+])('the prefix %j has %d segments', (prefix, segments) => {
   expect(segmentsIn(Buffer.from(prefix))).toBe(segments);
 });
 
-it('keys are counted by group, those of any bytes too, and groups beyond ten thousand together', () => {
+it('keys, including binary ones, are counted by group, with one total for groups beyond 10,000', () => {
   const counts = new GroupCounts(1);
   for (const key of ['/b/1', '/a/1', '/a/2', '/a-b/1']) counts.add(Buffer.from(key));
   counts.add(Uint8Array.of(0xff, 0xfe));
@@ -48,7 +48,7 @@ it.each([
   [100, 10, { keys: 200, pauseMs: 10 }],
   [10, 5_000, { keys: 10, pauseMs: 1_000 }],
   [100, 30, { keys: 100, pauseMs: 30 }],
-])('after %d keys in %d ms: %j', (keys, tookMs, pace) => {
+])('after a batch of %d keys that took %d ms, the next batch uses %j', (keys, tookMs, pace) => {
   expect(paceAfter({ keys }, tookMs)).toEqual(pace);
 });
 
@@ -59,7 +59,7 @@ const endpoint = (name: string, health: 'healthy' | 'unhealthy', leader: string)
   status: { memberId: name, leader, isLearner: false },
 });
 
-it('a healthy follower is asked, the leader where there is none, and who has failed last of all', () => {
+it('reads prefer a healthy follower, then the leader, then the member that just failed', () => {
   const [a, b, c] = [
     endpoint('a', 'healthy', 'a'),
     endpoint('b', 'healthy', 'a'),

@@ -23,13 +23,13 @@ function bare(change: Partial<EtcdInstallation> = {}): EtcdInstallation {
 }
 const found = { kind: 'found', path: '/usr/bin/etcd', version: '3.4.23' } as const;
 
-describe('a bare host', () => {
-  it('gets what the topology names', () => {
+describe('a host without etcd', () => {
+  it('gets etcd from the source in the topology', () => {
     expect(decideInstall('n', fromPackage, bare())).toMatchObject({ kind: 'package', manager: 'apt' });
     expect(decideInstall('n', fromFile, bare())).toMatchObject({ kind: 'send', directory });
   });
 
-  it('without a package manager that can be used is told to take a file', () => {
+  it('is refused a package, with advice to use a file, if no package manager is usable', () => {
     const look = bare({ installPackage: { kind: 'unavailable', why: 'systemd does not run here' } });
     expect(decideInstall('n', fromPackage, look)).toMatchObject({
       kind: 'refused',
@@ -39,34 +39,34 @@ describe('a bare host', () => {
   });
 });
 
-describe('a host with an etcd', () => {
-  it('keeps it where packages are wanted, whatever its version', () => {
+describe('a host with etcd installed', () => {
+  it('keeps its etcd, in any version, if the source is a package', () => {
     expect(decideInstall('n', fromPackage, bare({ etcd: found }))).toMatchObject({ kind: 'present' });
   });
 
-  it('gets the file all the same, and is told instead of what', () => {
+  it('still gets the file, and the plan names the binary that it supersedes', () => {
     const decision = decideInstall('n', fromFile, bare({ etcd: found }));
     expect(decision).toMatchObject({ kind: 'send', instead: '/usr/bin/etcd 3.4.23' });
     expect(describeDecision(decision)).toContain('instead of /usr/bin/etcd 3.4.23');
   });
 
-  it('from this very file needs nothing', () => {
+  it('needs no change if the same file is already installed', () => {
     const look = bare({ etcd: found, installed: { version: '3.5.30', sha256 } });
     expect(decideInstall('n', fromFile, look)).toMatchObject({ kind: 'present' });
   });
 
-  it('from another file gets this one', () => {
+  it('gets the new file if a different file is installed', () => {
     const look = bare({ etcd: found, installed: { version: '3.5.29', sha256: 'cd'.repeat(32) } });
     expect(decideInstall('n', fromFile, look)).toMatchObject({ kind: 'send' });
   });
 
-  it('that was only half installed by a package manager is finished', () => {
+  it('has an interrupted package installation completed', () => {
     expect(decideInstall('n', fromPackage, bare({ etcd: found, unfinished: true }))).toMatchObject({
       kind: 'package',
     });
   });
 
-  it('that is broken is not replaced by a package', () => {
+  it('is refused a package if the existing binary is broken', () => {
     const etcd = { kind: 'broken', path: '/usr/bin/etcd', why: 'it does not run' } as const;
     expect(decideInstall('n', fromPackage, bare({ etcd }))).toMatchObject({
       kind: 'refused',
@@ -74,7 +74,7 @@ describe('a host with an etcd', () => {
     });
   });
 
-  it('that agent.yaml names is the one that runs: another would be of no use', () => {
+  it('is refused a file if agent.yaml sets the etcd binary', () => {
     expect(decideInstall('n', fromFile, bare({ etcd: found, directory: null }))).toMatchObject({
       kind: 'refused',
       why: expect.stringContaining('agent.yaml'),
@@ -82,7 +82,7 @@ describe('a host with an etcd', () => {
   });
 });
 
-it('nothing is ever installed where a member runs or has its data', () => {
+it('etcd is never installed on a host that runs a member or has its data', () => {
   const anyLook = fc.record({
     etcd: fc.constantFrom(found, bare().etcd, { kind: 'broken', path: '/x', why: 'y' } as const),
     installed: fc.constantFrom(

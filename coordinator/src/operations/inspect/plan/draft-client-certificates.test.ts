@@ -32,6 +32,9 @@ test.each([
     undefined,
   ],
   ['no agent', 'enabled', [member('required')], undefined],
-] as const)('%s, with authentication %s', (_, authentication, members, expected) => {
-  expect(draftClientCertificates({ authentication }, members)).toBe(expected);
-});
+] as const)(
+  'derives the client certificate mode for %s, with authentication %s',
+  (_, authentication, members, expected) => {
+    expect(draftClientCertificates({ authentication }, members)).toBe(expected);
+  },
+);

@@ -9,7 +9,7 @@ it.each([
   ['etcd-agent_0.1.0_all.deb', { kind: 'deb', version: '0.1.0', machine: undefined }],
   ['etcd-agent-0.1.0-1.x86_64.rpm', { kind: 'rpm', version: '0.1.0-1', machine: 'x86_64' }],
   ['etcd-agent-0.1.0-1.el8.noarch.rpm', { kind: 'rpm', version: '0.1.0-1.el8', machine: undefined }],
-])('%s', (name, expected) => {
+])('parses %s', (name, expected) => {
   expect(readPackageName(name)).toEqual(expected);
 });
 
@@ -19,11 +19,11 @@ it.each([
   'etcd-agent_$(id)_amd64.deb',
   "etcd-agent_0.1.0'_amd64.deb",
   'etcd-agent-0.1.0.rpm',
-])('%s is no package of the agent', (name) => {
+])('rejects %s as an agent package name', (name) => {
   expect(readPackageName(name)).toBeUndefined();
 });
 
-it('versions are ordered by their numbers, and what is before a release is older', () => {
+it('versions are ordered numerically, with prereleases before their release', () => {
   const ordered = [
     '0.1.0~rc1',
     '0.1.0~rc2',

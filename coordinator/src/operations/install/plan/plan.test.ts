@@ -49,19 +49,19 @@ const stepsOf = (made: InstallPlan) =>
         .join(', ');
 
 describe('the package', () => {
-  it('is copied and installed on a bare host, then token, start and answer', () => {
+  it('is copied and installed on a new host before the agent is enrolled, enabled and checked', () => {
     expect(stepsOf(plan())).toBe('copy, install apt, token new, enable, answer');
     expect(stepsOf(plan(rocky))).toBe('copy, install dnf, token new, enable, answer');
     expect(stepsOf(plan({ ...rocky, programs: ['rpm', 'yum'] }))).toContain('install yum');
   });
 
-  it('is of the kind that the host is made of, where it can take both', () => {
+  it("uses the distribution's native format if the host supports both", () => {
     expect(stepsOf(plan({ programs: ['dpkg', 'apt-get', 'rpm', 'dnf'] }))).toContain('install apt');
     const onlyRpm = { source: { kind: 'files', files: [rpm] } } as const;
     expect(stepsOf(plan({ programs: ['dpkg', 'apt-get', 'rpm', 'dnf'] }, onlyRpm))).toContain('install dnf');
   });
 
-  it('is left alone in the same version, with all that is there', () => {
+  it('is not reinstalled on an enrolled host that has the same version', () => {
     const made = planInstall(enrolledHost, { ...wish, enrolled: true });
     expect(made).toEqual({
       kind: 'steps',
@@ -70,53 +70,53 @@ describe('the package', () => {
     });
   });
 
-  it('is upgraded from an older one, without a new identity', () => {
+  it('is upgraded without re-enrolling the host', () => {
     const older = { ...enrolledHost, installed: { deb: '0.1.9', rpm: undefined } };
     expect(stepsOf(planInstall(older, { ...wish, enrolled: true }))).toBe(
       'copy, install apt, enable, answer',
     );
   });
 
-  it('is not replaced by an older one', () => {
+  it('is never downgraded', () => {
     expect(stepsOf(plan({ installed: { deb: '0.10.0', rpm: undefined } }))).toMatch(
       /refused: .*0\.10\.0.*newer than 0\.2\.0/,
     );
   });
 
-  it('comes from a repository where that is wanted, and is not asked for twice', () => {
+  it('is installed from a repository on request, and only once', () => {
     const repository = { source: { kind: 'repository' } } as const;
     expect(stepsOf(plan(rocky, repository))).toBe('installFromRepository dnf, token new, enable, answer');
     expect(stepsOf(planInstall(fresh, { ...wish, ...repository }, true))).toBe('token new, enable, answer');
   });
 });
 
-describe('the token', () => {
+describe('the join token', () => {
   const tokenOut = { expiresAt: '2030-01-01T00:00:00.000Z', bound: false };
   const known = (identity: typeof ours | undefined, joinToken?: { node: string; expiresAt: string }) =>
     ({ status: { kind: 'known', identity, joinToken } }) as const;
 
-  it('that is out is placed, rather than a new one', () => {
+  it('is reused if one is outstanding', () => {
     expect(stepsOf(plan({}, { tokenOut }))).toContain('token out');
   });
 
-  it('that is there already is not placed again', () => {
+  it('is not sent again if the host already has it', () => {
     const there = known(undefined, { node: 'n0', expiresAt: tokenOut.expiresAt });
     expect(stepsOf(plan(there, { tokenOut }))).not.toContain('token');
     const older = known(undefined, { node: 'n0', expiresAt: '2029-01-01T00:00:00.000Z' });
     expect(stepsOf(plan(older, { tokenOut }))).toContain('token out');
   });
 
-  it('is not needed where the enrolment was cut short after the agent had its certificate', () => {
+  it('is not needed if enrollment was interrupted after the agent received its certificate', () => {
     expect(
       stepsOf(plan(known(ours), { tokenOut: { ...tokenOut, bound: true }, enrolled: true })),
     ).not.toContain('token');
   });
 
-  it('is made anew for a host that this coordinator does not know', () => {
+  it('is newly created for a host that this coordinator has not enrolled', () => {
     expect(stepsOf(plan(known(ours), { enrolled: false }))).toContain('token new');
   });
 
-  it('of a host that lost its identity is the operator’s to make, once the cluster counts on it', () => {
+  it('must be created by the operator for a cluster member that has lost its identity', () => {
     const lost = { enrolled: true, bootstrapped: true };
     const made = plan(known(undefined), lost);
     expect(made).toMatchObject({
@@ -128,14 +128,14 @@ describe('the token', () => {
 });
 
 it.each<[string, Partial<HostProbe>, RegExp, RegExp]>([
-  ['another processor', { machine: 'riscv64' }, /is riscv64.*for x86_64/, /--package/],
+  ['another CPU architecture', { machine: 'riscv64' }, /is riscv64.*for x86_64/, /--package/],
   ['no systemd', { systemd: undefined }, /PID 1/, /etcd-agent run/],
   ['an old systemd', { systemd: 219 }, /systemd 219; version 239/, /upgrade/],
   ['an old glibc', { glibc: '2.17' }, /glibc 2\.17.*2\.28/, /upgrade/],
   ['another C library', { glibc: undefined }, /no glibc/, /upgrade/],
   ['no package manager', { programs: ['rpm'] }, /no supported package manager/, /manually/],
   [
-    'no package of its kind',
+    'no matching package',
     { ...rocky, programs: ['dpkg', 'apt-get'], os: rocky.os, machine: 'aarch64' },
     /aarch64/,
     /--package/,
@@ -147,19 +147,19 @@ it.each<[string, Partial<HostProbe>, RegExp, RegExp]>([
     /--user root, .*--manual/,
   ],
   [
-    'a sudo that wants a password',
+    'sudo that requires a password',
     { root: { kind: 'none', user: 'ann', said: 'sudo: a password is required' } },
     /password for ann/,
     /NOPASSWD/,
   ],
   [
-    'a sudo that wants a terminal',
+    'sudo that requires a terminal',
     { root: { kind: 'none', user: 'ann', said: 'sudo: sorry, you must have a tty to run sudo' } },
     /terminal/,
     /!requiretty/,
   ],
   [
-    'an agent that cannot say what it is',
+    'an agent whose status command fails',
     { status: { kind: 'failed', said: 'listne' }, installed: { deb: '0.1.0-1', rpm: undefined } },
     /listne/,
     /agent\.yaml/,
@@ -171,12 +171,12 @@ it.each<[string, Partial<HostProbe>, RegExp, RegExp]>([
     /right host/,
   ],
   [
-    'another node',
+    'the identity of another node',
     { status: { kind: 'known', identity: { cluster: 'c', node: 'n1' }, joinToken: undefined } },
     /n1 in cluster c/,
     /right host/,
   ],
-])('refuses a host with %s, and says what to do', (_, probe, what, next) => {
+])('refuses a host with %s and suggests a next step', (_, probe, what, next) => {
   expect(plan(probe)).toMatchObject({
     kind: 'refuse',
     what: expect.stringMatching(what),
@@ -184,7 +184,7 @@ it.each<[string, Partial<HostProbe>, RegExp, RegExp]>([
   });
 });
 
-it('installs anew where a power cut has left the program without its package', () => {
+it('reinstalls if a power cut left the program without an installed package', () => {
   expect(
     plan({
       status: { kind: 'failed', said: 'node: not found' },

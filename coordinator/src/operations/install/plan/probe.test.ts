@@ -29,7 +29,7 @@ const probeOf = (text: string) => {
   return reading.probe;
 };
 
-it('a host with everything', () => {
+it('parses complete probe output after a login banner', () => {
   expect(probeOf(printed)).toEqual({
     os: { id: 'rocky', like: ['rhel', 'centos', 'fedora'], name: 'Rocky Linux 9.4 (Blue Onyx)' },
     machine: 'x86_64',
@@ -43,11 +43,11 @@ it('a host with everything', () => {
   });
 });
 
-it('lines may end as on a terminal', () => {
+it('accepts CRLF line endings', () => {
   expect(probeOf(printed.replaceAll('\n', '\r\n'))).toEqual(probeOf(printed));
 });
 
-it('a host of which nothing is known is one with nothing', () => {
+it('uses defaults for facts that the probe does not report', () => {
   expect(probeOf('probe begin 1\nprobe libc \nprobe root no\nprobe user ann\nprobe end 1\n')).toEqual({
     os: { id: 'unknown', like: [], name: 'an unknown system' },
     machine: 'unknown',
@@ -61,7 +61,7 @@ it('a host of which nothing is known is one with nothing', () => {
   });
 });
 
-it('a .deb that is half way in or out is not installed', () => {
+it('a partly installed or removed .deb does not count as installed', () => {
   const debOf = (text: string) => probeOf(`probe begin 1\nprobe deb ${text}\nprobe end 1`).installed.deb;
   expect(debOf('0.1.0 install ok installed')).toBe('0.1.0');
   expect(debOf('0.1.0 hold ok installed')).toBe('0.1.0');
@@ -70,7 +70,7 @@ it('a .deb that is half way in or out is not installed', () => {
   expect(debOf('')).toBeUndefined();
 });
 
-it('why sudo refuses is kept in its own words', () => {
+it('keeps the error message from sudo', () => {
   const { root } = probeOf(
     'probe begin 1\nprobe user ann\nprobe root no sudo: a password is required\nprobe end 1',
   );
@@ -81,11 +81,11 @@ it.each([
   ['', 'did not run'],
   ['This account is not available.\n', 'did not run'],
   [printed.slice(0, printed.indexOf('probe end')), 'truncated'],
-])('what is no whole answer is not believed', (text, why) => {
+])('missing or truncated probe output is reported as unreadable', (text, why) => {
   expect(parseProbe(text)).toMatchObject({ kind: 'unreadable', why: expect.stringContaining(why) });
 });
 
-it('a status that is no JSON is a failure of the agent, not an agent without identity', () => {
+it('invalid status JSON is an agent failure, not a missing identity', () => {
   expect(probeOf('probe begin 1\nprobe status {"identity":\nprobe end 1').status).toMatchObject({
     kind: 'failed',
   });

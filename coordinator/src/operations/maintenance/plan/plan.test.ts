@@ -42,44 +42,48 @@ function sight(members: readonly MemberState[], change: Partial<ClusterState> = 
 const three = [member('etcd0'), member('etcd1'), member('etcd2')];
 const whole = sight(three);
 
-it('of three healthy members any may be taken out of service, one that is full too', () => {
+it('maintenance is allowed with three healthy members, even with a NOSPACE alarm', () => {
   expect(blockers(whole)).toEqual([]);
   expect(blockers(sight(three, { alarms: [{ memberId: idOf('etcd1'), type: 'NOSPACE' }] }))).toEqual([]);
 });
 
 it.each<[string, ClusterState, RegExp]>([
   [
-    'one is down',
+    'a member is down',
     sight([three[0]!, three[1]!, member('etcd2', { healthy: false, why: 'refused' })]),
     /etcd2 is not healthy: refused/,
   ],
   [
-    'one joins',
+    'a member is joining',
     sight(three, { listed: [...whole.listed.slice(0, 2), { ...whole.listed[2]!, role: 'learner' }] }),
     /etcd2 is still joining/,
   ],
   [
-    'one has not started',
+    'a member has not started',
     sight(three, { listed: [...whole.listed, { ...whole.listed[0]!, id: memberId('9'), started: false }] }),
     /has not started/,
   ],
   [
-    'one is nobody of ours',
+    'a member is not in the topology',
     sight(three, { listed: [...whole.listed, { ...whole.listed[0]!, id: memberId('9') }] }),
     /not in the topology/,
   ],
-  ['data may differ', sight(three, { alarms: [{ memberId: memberId('0'), type: 'CORRUPT' }] }), /CORRUPT/],
-  ['nobody leads', sight(three.map((each) => ({ ...each, isLeader: false }))), /no leader/],
   [
-    'one lags',
+    'a CORRUPT alarm is active',
+    sight(three, { alarms: [{ memberId: memberId('0'), type: 'CORRUPT' }] }),
+    /CORRUPT/,
+  ],
+  ['there is no leader', sight(three.map((each) => ({ ...each, isLeader: false }))), /no leader/],
+  [
+    'a member lags',
     sight([three[0]!, three[1]!, member('etcd2', { appliedIndex: '90000' })]),
     /10000 raft entries behind/,
   ],
-])('nobody is taken out of service while %s', (_name, seen, why) => {
+])('maintenance is blocked while %s', (_name, seen, why) => {
   expect(blockers(seen)).toEqual([expect.stringMatching(why)]);
 });
 
-it('those that are well may be defragmented while others are down, joining ones included', () => {
+it('healthy members can be defragmented while skipped members are down or joining', () => {
   const down = member('etcd2', { healthy: false, why: 'refused' });
   const seen = sight([three[0]!, three[1]!, down]);
   expect(blockers(withoutNodes(seen, ['etcd2']))).toEqual([]);
@@ -89,7 +93,7 @@ it('those that are well may be defragmented while others are down, joining ones 
   expect(blockers(withoutNodes(rejoining, ['etcd1']))).not.toEqual([]);
 });
 
-it('followers have their turn first, and the leader hands over to one that had it', () => {
+it('followers go first, and the leader transfers leadership to a member that is done', () => {
   const all = ['etcd0', 'etcd1', 'etcd2'];
   expect(nextMember(whole, all, [])).toMatchObject({ member: { node: 'etcd1' }, transferee: undefined });
   expect(nextMember(whole, ['etcd0', 'etcd2'], ['etcd1'])).toMatchObject({ member: { node: 'etcd2' } });
@@ -109,11 +113,11 @@ it.each([
   ['3.4.23', false, 0],
   ['3.3.25', false, 0],
   ['what', false, 1],
-])('defragmenting etcd %s, forced %s, meets %d objections', (version, force, count) => {
+])('defragmenting etcd %s (force: %s) has %d blockers', (version, force, count) => {
   expect(versionBlockers([member('etcd1', { version })], force)).toHaveLength(count);
 });
 
-it('a defragmentation needs room for what is in use, or for the whole file where that is not told', () => {
+it('defragmentation needs disk space for the data in use, or for the whole file if that is unknown', () => {
   expect(freeSpaceBlocker(three[0]!, 110 * mebibyte)).toBeUndefined();
   expect(freeSpaceBlocker(three[0]!, 100 * mebibyte)).toContain('104 MiB');
   expect(freeSpaceBlocker(member('etcd0', { usedBytes: undefined }), 110 * mebibyte)).toContain('164 MiB');
@@ -121,11 +125,11 @@ it('a defragmentation needs room for what is in use, or for the whole file where
 });
 
 it.each<[string, Partial<MemberState>, number]>([
-  ['has room', {}, 0],
+  ['is below its quota', {}, 0],
   ['is nearly full', { fileBytes: 1950 * mebibyte }, 1],
-  ['does not tell its quota', { quotaBytes: undefined }, 1],
-  ['does not answer', { answers: false }, 1],
-])('NOSPACE stays active while a member %s: %#', (_name, change, count) => {
+  ['does not report its quota', { quotaBytes: undefined }, 1],
+  ['does not respond', { answers: false }, 1],
+])('NOSPACE disarm check for a member that %s (case %#)', (_name, change, count) => {
   expect(noSpaceReasons([three[0]!, member('etcd1', change)])).toHaveLength(count);
 });
 
@@ -145,7 +149,7 @@ it.each<[string, number[], number, string[], RegExp]>([
   expect(noSpaceRemedy(members, quota * mebibyte, defragmented)?.next).toMatch(next);
 });
 
-it('NOSPACE is over on an etcd too old to tell its quota, by the configured one or by the default', () => {
+it('the NOSPACE check uses the configured or default quota if etcd is too old to report it', () => {
   const old = (fileBytes: number) => [
     member('etcd0', { version: '3.3.8', quotaBytes: undefined, fileBytes }),
   ];
@@ -154,7 +158,7 @@ it('NOSPACE is over on an etcd too old to tell its quota, by the configured one 
   expect(noSpaceReasons(old(100 * mebibyte), 100 * mebibyte)).toHaveLength(1);
 });
 
-it('CORRUPT stays active while hashes differ, or one is not told', () => {
+it('CORRUPT cannot be disarmed while hashes differ or one is unavailable', () => {
   const hash = (node: string, value: number | undefined, compactRevision = '5', version = '3.5.30') => ({
     node,
     version,
@@ -179,7 +183,7 @@ it('CORRUPT stays active while hashes differ, or one is not told', () => {
   ]);
 });
 
-it('the quota is read from metrics as Go writes numbers', () => {
+it("the quota metric is parsed in Go's exponent notation", () => {
   expect(parseQuotaMetric('a 1\netcd_server_quota_backend_bytes 2.147483648e+09\nb 2')).toBe(2_147_483_648);
   expect(parseQuotaMetric('# HELP etcd_server_quota_backend_bytes x')).toBeUndefined();
 });

@@ -44,7 +44,7 @@ function facts(nodes: readonly ObservedNode[], freeBytes = 2 ** 40): ReaddressFa
   };
 }
 
-it('a wiped node takes part, but is no source', () => {
+it('a wiped node takes part, but is not a data source', () => {
   expect(planReaddress(facts([node(0, 3, 'wiped'), stopped(1), stopped(2)]))).toMatchObject({
     nodes: ['etcd0', 'etcd1', 'etcd2'],
     sources: ['etcd1', 'etcd2'],
