@@ -1,4 +1,4 @@
-/** Sample documents for tests of the page and of `status --watch`. */
+/** Sample documents for tests of the web UI and `status --watch`. */
 import type {
   LiveCluster,
   LiveDocument,

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { bootstrappedTestCluster, fakeConnections, fakeLink } from '../../testing/fake-agents.js';
 import { undoByRestoring } from './undo-by-restoring.js';
 
-it('snapshots of undoings that were cut short do not fill the disk of the coordinator', async () => {
+it('snapshots left by interrupted undo runs are deleted from the state directory', async () => {
   const { cluster, record } = await bootstrappedTestCluster();
   const before = await cluster.state.names();
   for (const end of ['', '.part']) await cluster.state.write('x', `undo-${randomUUID()}.snapshot.db${end}`);

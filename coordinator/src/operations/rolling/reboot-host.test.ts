@@ -27,7 +27,7 @@ async function boot(starts: readonly [number, string | undefined][], healthyAfte
   return { seconds: ms / 1_000, failure };
 }
 
-test('a host is back when its agent has started anew and its member is healthy', async () => {
+test('a reboot is complete when the agent has restarted and its member is healthy', async () => {
   const { seconds, failure } = await boot(
     [
       [0, 'first'],
@@ -60,7 +60,7 @@ test.each([
     /refused/,
     1_200,
   ],
-] as const)('a host that %s ends the restart of others', async (_, starts, why, seconds) => {
+] as const)('a host that %s stops the rolling restart', async (_, starts, why, seconds) => {
   const seen = await boot(starts as unknown as [number, string | undefined][]);
   expect(seen.failure).toMatchObject({ parts: { exit: 'degraded', where: [expect.stringMatching(why)] } });
   expect(seen.seconds).toBe(seconds);

@@ -48,12 +48,12 @@ async function prune(meanwhile: (newer: string) => void, underWay?: object) {
   return { older, newer };
 }
 
-it('the older one goes after a yes', async () => {
+it('the older snapshot is deleted after confirmation', async () => {
   const { older, newer } = await prune(() => {});
   expect([older, newer].map((file) => existsSync(file))).toEqual([false, true]);
 });
 
-it('nothing goes where the newer one is gone by then', async () => {
+it('nothing is deleted if the newer snapshot disappears during the prompt', async () => {
   let older = '';
   const pruned = prune((newer) => {
     older = newer.replace('newer', 'older');
@@ -63,7 +63,7 @@ it('nothing goes where the newer one is gone by then', async () => {
   expect(existsSync(older)).toBe(true);
 });
 
-it('nothing is asked under a restore that has not ended: it goes on from one', async () => {
+it('pruning is refused during an unfinished restore, which may need a snapshot to resume', async () => {
   const restoring = {
     ...{ kind: 'restore', id: randomUUID(), command: 'coordinator restore --resume', nodes: ['n0'] },
     snapshot: { sha256: '0'.repeat(64), bytes: 1, bumpRevision: 0 },

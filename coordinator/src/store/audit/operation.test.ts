@@ -19,7 +19,7 @@ async function setUp() {
   return { state, context, newest };
 }
 
-it('one that ended has its plan, each step, before and after', async () => {
+it('a completed operation is recorded with its plan, steps, and before and after state', async () => {
   const { state, context, newest } = await setUp();
   const begin = { action: 'compact', nodes: ['n0'], plan: ['compact to 7'], before: { revision: '9' } };
   await runAudited(
@@ -36,7 +36,7 @@ it('one that ended has its plan, each step, before and after', async () => {
   expect(shown.notes).toEqual([]);
 });
 
-it('a step that is refused ends the whole as refused, with the reason', async () => {
+it('a refused step marks the operation as refused, with the reason', async () => {
   const { state, newest } = await setUp();
   const refusal = new Failure({ exit: 'refused', what: 'a member is unhealthy' });
   const run = runAudited(state, { action: 'defrag' }, (operation) =>
@@ -50,7 +50,7 @@ it('a step that is refused ends the whole as refused, with the reason', async ()
   });
 });
 
-it('one that was cut short is unfinished and names the command that goes on; the next run is of the same operation', async () => {
+it('an interrupted operation is listed with its resume command, and a rerun continues its record', async () => {
   const { state, context, newest } = await setUp();
   const begin = { action: 'restore', before: { revision: '9' }, resume: 'coordinator restore --resume' };
   const first = await beginOperation(state, begin);
@@ -70,7 +70,7 @@ it('one that was cut short is unfinished and names the command that goes on; the
   expect((await auditList(context, noFlags)).notes).toEqual([]);
 });
 
-it('one that was cut short is settled by what did the same later, or took it back', async () => {
+it('an interrupted operation is superseded by a later rerun or an undo', async () => {
   const { state, context } = await setUp();
   const nodes = ['n0', 'n1'];
   const killed = await beginOperation(state, {
@@ -91,7 +91,7 @@ it('one that was cut short is settled by what did the same later, or took it bac
   expect((await auditList(context, noFlags)).notes).toEqual([]);
 });
 
-it('one line stands for what is one step, under the number of its line', async () => {
+it('a single-line entry can be filtered and shown like an operation', async () => {
   const { state, context } = await setUp();
   await audit(state, {
     action: 'member remove',
@@ -106,14 +106,14 @@ it('one line stands for what is one step, under the number of its line', async (
   expect((await auditList(context, { ...noFlags, action: 'mem' })).table).toBe('');
 });
 
-it('a torn line is named and left out; the next one is read', async () => {
+it('a torn line is reported and skipped, and the next line is read', async () => {
   const whole = JSON.stringify({ at: '2026-01-01T00:00:00.000Z', by: 'ann', action: 'apply', outcome: 'ok' });
   const log = parseAuditLog(`{"at":"2026-01-01T0\n${whole}\n`);
   expect(log.unreadable).toEqual([1]);
   expect(log.records).toMatchObject([{ id: '2', action: 'apply' }]);
 });
 
-it('an id that is not there, or the beginning of several, is not guessed', async () => {
+it('an unknown operation ID is a usage error', async () => {
   const { context } = await setUp();
   await expect(auditShow(context, '99999')).rejects.toMatchObject({
     parts: {

@@ -60,8 +60,8 @@ async function failure(act: Promise<unknown>): Promise<Failure> {
   throw new Error(String(outcome));
 }
 
-describe('a new state', () => {
-  it('has three CAs that do not vouch for each other', async () => {
+describe('a new state directory', () => {
+  it('has three CAs with distinct keys and subjects', async () => {
     const [etcd, peer, agent] = await Promise.all(
       (['etcd', 'peer', 'agent'] as const).map((name) => readAuthority(state, name, now)),
     );
@@ -77,7 +77,7 @@ describe('a new state', () => {
     expect(new Set(subjects).size).toBe(3);
   });
 
-  it('keeps every key 0600', async () => {
+  it('stores every key with mode 0600', async () => {
     for (const folder of ['ca', 'admin', 'link']) {
       for (const name of await readdir(state.file(folder))) {
         expect(((await stat(state.file(folder, name))).mode & 0o777).toString(8), name).toBe('600');
@@ -85,7 +85,7 @@ describe('a new state', () => {
     }
   });
 
-  it('whose keys others may read says so, with the command', async () => {
+  it('warns about a key that other users can read, and suggests chmod', async () => {
     expect(await keyPermissionWarnings(state)).toEqual([]);
     const key = state.file('ca', 'peer-ca-key.pem');
     await chmod(key, 0o644);
@@ -94,18 +94,18 @@ describe('a new state', () => {
     ]);
   });
 
-  it("gives the operator a client's certificate, and no server's", async () => {
+  it('has an operator certificate that is valid only for client authentication', async () => {
     const { cert } = await readAdminCredentials(state);
     expect(new X509Certificate(cert).keyUsage).toEqual(['1.3.6.1.5.5.7.3.2']);
   });
 
-  it('gives the coordinator a role that no agent has', async () => {
+  it('has a coordinator certificate with the coordinator role', async () => {
     const { certificate } = await readLinkCredentials(state, now);
     expect(readCertificate(certificate).uris).toEqual(['etcd-agent://c1/coordinator/coordinator']);
   });
 });
 
-describe('a CA in the state', () => {
+describe('a stored CA', () => {
   const expectFailure = async (what: RegExp, at = now) => {
     const { exitCode, parts } = await failure(readAuthority(state, 'etcd', at));
     expect(exitCode).toBe(7);
@@ -118,20 +118,23 @@ describe('a CA in the state', () => {
     expect(parts.next).toMatch(/backup|clock|date/);
   };
 
-  it.each(['etcd-root-ca.pem', 'etcd-root-ca-key.pem'])('whose %s is missing is named', async (name) => {
-    await state.remove('ca', name);
-    await expectFailure(new RegExp(`${name} is missing`));
-  });
+  it.each(['etcd-root-ca.pem', 'etcd-root-ca-key.pem'])(
+    'is rejected, naming the file, if %s is missing',
+    async (name) => {
+      await state.remove('ca', name);
+      await expectFailure(new RegExp(`${name} is missing`));
+    },
+  );
 
   it.each([
-    ['cut short', (text: string) => text.slice(0, 300)],
+    ['truncated', (text: string) => text.slice(0, 300)],
     ['emptied', () => ''],
     [
       'altered',
       (text: string) => text.replace(/[A-Za-z](?=[^\n]*\n[^\n]*\n-----END)/, (c) => (c === 'A' ? 'B' : 'A')),
     ],
     ['replaced by something else', () => 'hello\n'],
-  ])('whose certificate was %s is not used', async (_how, change) => {
+  ])('is rejected if its certificate was %s', async (_how, change) => {
     const text = original.get('etcd-root-ca.pem')!;
     expect(change(text)).not.toBe(text);
     await state.write(change(text), 'ca', 'etcd-root-ca.pem');
@@ -139,19 +142,19 @@ describe('a CA in the state', () => {
   });
 
   it.each([
-    ['cut short', (text: string) => text.slice(0, 80)],
+    ['truncated', (text: string) => text.slice(0, 80)],
     ['emptied', () => ''],
-  ])('whose key was %s is not used', async (_how, change) => {
+  ])('is rejected if its key was %s', async (_how, change) => {
     await state.write(change(original.get('etcd-root-ca-key.pem')!), 'ca', 'etcd-root-ca-key.pem');
     await expectFailure(/^the etcd CA cannot be used: /);
   });
 
-  it('with the key of another CA is not used', async () => {
+  it('is rejected if it has the key of another CA', async () => {
     await state.write(original.get('peer-ca-key.pem')!, 'ca', 'etcd-root-ca-key.pem');
     await expectFailure(/key does not match the certificate/);
   });
 
-  it('that is a leaf is not used', async () => {
+  it('is rejected if it is a leaf certificate', async () => {
     const key = await generateKey(p256);
     const { publicKey } = await readRequest(await createRequest({ key, subject: { CN: 'x', names: [] } }));
     const leaf = await issue({
@@ -169,19 +172,19 @@ describe('a CA in the state', () => {
     await expectFailure(/is not a CA certificate/);
   });
 
-  it('that has expired says when, and that the clock may be wrong', async () => {
+  it('is rejected after it expires, with the expiry date and a hint about the clock', async () => {
     const late = new Date(now.getTime() + 21 * yearMs);
     await expectFailure(/it expired at 20\d\d-/, late);
     expect((await failure(readAuthority(state, 'etcd', late))).parts.cause).toMatch(/clock/);
   });
 
-  it('that is not valid yet blames the clock', async () => {
+  it('is rejected if it is not valid yet', async () => {
     await expectFailure(/not valid until /, new Date(now.getTime() - yearMs));
   });
 });
 
 describe("the coordinator's own certificate", () => {
-  it('of another state is not shown to anybody', async () => {
+  it('is not used if it was issued by another agent CA', async () => {
     const foreign = await createAuthority({
       subject: { CN: 'c1 agents', names: [] },
       key: p256,
@@ -197,7 +200,7 @@ describe("the coordinator's own certificate", () => {
   });
 });
 
-describe('a request that asks for more than its node may have', () => {
+describe('a CSR that requests names or privileges that its node must not have', () => {
   // Simulate a compromised agent that requests another node's names, a different role and CA privileges.
   const wicked = async () => {
     const key = await generateKey(p256);
@@ -218,7 +221,7 @@ describe('a request that asks for more than its node may have', () => {
     };
   };
 
-  it('gets a server certificate with the names of the topology, and only its public key from the request', async () => {
+  it("gets a server certificate with the topology's names and only the CSR's public key", async () => {
     const { request, publicKey } = await wicked();
     const issued = await issueMember(
       await readAuthority(state, 'etcd', now),
@@ -234,7 +237,7 @@ describe('a request that asks for more than its node may have', () => {
     });
   });
 
-  it('is certified for its other addresses too, as a peer for those that others may see it come from', async () => {
+  it("gets the node's additional IPs, except loopback in the peer certificate", async () => {
     const more = { ...nodeAddress, ips: ['10.1.0.5', '127.0.0.1'] };
     const { request } = await wicked();
     const [etcd, peer] = await Promise.all(
@@ -248,7 +251,7 @@ describe('a request that asks for more than its node may have', () => {
     expect(readCertificate(member).ips).toEqual(['10.0.0.10', '10.1.0.5']);
   });
 
-  it('gets a peer certificate with its own address and nothing else', async () => {
+  it("gets a peer certificate with only the node's address", async () => {
     const { request, publicKey } = await wicked();
     const issued = await issueMember(
       await readAuthority(state, 'peer', now),
@@ -264,7 +267,7 @@ describe('a request that asks for more than its node may have', () => {
     });
   });
 
-  it('gets the identity of its own node in the role of an agent', async () => {
+  it('gets an identity certificate for its own node, with the agent role', async () => {
     const { publicKey } = await wicked();
     const issued = await issueIdentity(
       await readAuthority(state, 'agent', now),
@@ -281,7 +284,7 @@ describe('a request that asks for more than its node may have', () => {
     });
   });
 
-  it('is refused where its own signature does not hold', async () => {
+  it('is rejected if its signature is invalid', async () => {
     const { request } = await wicked();
     const der = Buffer.from(request.replace(/-----[^-]+-----/g, ''), 'base64');
     der.writeUInt8(der.at(-1)! ^ 1, der.length - 1);

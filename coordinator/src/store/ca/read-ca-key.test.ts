@@ -36,7 +36,7 @@ it.each([
   ],
   ['belongs to "Root"', 'cause', root.key],
   ['does not match any certificate', 'cause', other.key],
-])('names the cause: %s', async (text, part, content) => {
+])('an unusable CA key is rejected with its cause: %s', async (text, part, content) => {
   await expect(read(content)).rejects.toMatchObject({
     parts: { exit: 'usage', [part]: expect.stringContaining(text) },
   });

@@ -30,7 +30,7 @@ const timeoutMs = 300_000;
 const answer = (program: readonly string[]) =>
   signExternally({ program }, { known: '', chain: '' }, asked, timeoutMs);
 
-it('a program that hangs is ended with everything that it has started', async () => {
+it('a signer program that times out is killed along with its child processes', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'signer-'));
   onTestFinished(() => {
     vi.useRealTimers();
@@ -47,7 +47,7 @@ it('a program that hangs is ended with everything that it has started', async ()
   await expect.poll(() => processIdentity(pid()), { timeout: 60_000 }).toMatchObject({ kind: 'gone' });
 });
 
-it('one that is not there, or says nothing, is named', async () => {
+it('a signer program that is missing or prints nothing is named in the error', async () => {
   await expect(answer(['/no/such/program'])).rejects.toThrow('/no/such/program cannot be run');
   await expect(answer(['true'])).rejects.toThrow('true returned an unusable certificate');
 });
@@ -97,7 +97,7 @@ it('rejects a program that still signs with the previous CA', async () => {
   );
 });
 
-it('says that the cert file lacks the intermediate', async () => {
+it('reports an intermediate CA that is missing from the cert file', async () => {
   const { program } = signers(await signedBy(current));
   await expect(signExternally(program, { known: root.certificate, chain: '' }, asked)).rejects.toThrow(
     /"Issuing".*add its certificate at the top of the cert file/,

@@ -20,20 +20,20 @@ async function failure(act: Promise<unknown>): Promise<Failure> {
   throw new Error(String(outcome));
 }
 
-describe('a sealed state', () => {
+describe('an encrypted state export', () => {
   let sealed = '';
   // Most tests share one export, because each key derivation takes about half a second.
   beforeAll(async () => {
     sealed = await seal(files, 'c1', passphrase);
   });
 
-  it('comes back as it was, and shows nothing of what is in it', async () => {
+  it('round-trips and contains no plaintext', async () => {
     expect(sealed).not.toMatch(/PRIVATE KEY|cluster\.yaml|secret/);
     expect(sealed).not.toContain(Buffer.from('PRIVATE KEY').toString('base64').slice(0, 12));
     expect(await unseal(sealed, passphrase, 'f')).toEqual(files);
   });
 
-  it('never looks the same twice', async () => {
+  it('has a different salt, IV and ciphertext each time', async () => {
     const other = await seal(files, 'c1', passphrase);
     const view = (text: string) => {
       const { kdf, cipher, content } = JSON.parse(text) as {
@@ -46,7 +46,7 @@ describe('a sealed state', () => {
     for (const [index, part] of view(sealed).entries()) expect(part).not.toBe(view(other)[index]);
   });
 
-  it('does not open with another passphrase, and says so', async () => {
+  it('cannot be decrypted with a wrong passphrase', async () => {
     const { exitCode, parts } = await failure(unseal(sealed, `${passphrase} `, 'f'));
     expect(exitCode).toBe(7);
     expect(parts).toMatchObject({
@@ -56,27 +56,27 @@ describe('a sealed state', () => {
     expect(parts.next).toBeDefined();
   });
 
-  it('opens with the same passphrase typed on a keyboard that composes letters otherwise', async () => {
+  it('accepts the passphrase in another Unicode normalization form', async () => {
     const composed = await seal(files, 'c1', 'gr\u00f6\u00dfte m\u00fche');
     expect(await unseal(composed, 'gro\u0308\u00dfte mu\u0308he', 'f')).toEqual(files);
   });
 
   it.each([
-    ['a byte of the content', 'content', (text: string) => flipped(text, 77)],
-    ['a byte of the tag', 'tag', (text: string) => flipped(text, 0)],
+    ['a flipped bit in the content', 'content', (text: string) => flipped(text, 77)],
+    ['a flipped bit in the tag', 'tag', (text: string) => flipped(text, 0)],
     ['a shorter tag', 'tag', (text: string) => text.slice(0, 8)],
-    ['a byte of the salt', 'salt', (text: string) => flipped(text, 9)],
-    ['a longer iv', 'iv', (text: string) => flipped(text, 0).repeat(2)],
-    ['another cluster', 'cluster', () => 'c2'],
-    ['another date', 'exportedAt', () => '2020-01-01T00:00:00.000Z'],
-  ])('with %s does not open', async (_what, field, change) => {
+    ['a flipped bit in the salt', 'salt', (text: string) => flipped(text, 9)],
+    ['a longer IV', 'iv', (text: string) => flipped(text, 0).repeat(2)],
+    ['an altered cluster name', 'cluster', () => 'c2'],
+    ['an altered date', 'exportedAt', () => '2020-01-01T00:00:00.000Z'],
+  ])('with %s cannot be decrypted', async (_what, field, change) => {
     const found = new RegExp(`"${field}": "([^"]*)"`).exec(sealed)![1]!;
     const altered = sealed.replace(found, change(found));
     expect(altered).not.toBe(sealed);
     expect((await failure(unseal(altered, passphrase, 'f'))).exitCode).toBe(7);
   });
 
-  it('that is no sealed state is told apart from one that does not open', async () => {
+  it('is distinguished from a file that is not an export, which is a usage error', async () => {
     for (const text of ['', '{}', 'PK\u0003\u0004', sealed.slice(0, 200)]) {
       const { exitCode, parts } = await failure(unseal(text, passphrase, 'f'));
       expect(exitCode).toBe(2);
@@ -84,14 +84,14 @@ describe('a sealed state', () => {
     }
   });
 
-  it('that asks for less work than ours is not opened: a weak one would be quick to guess', async () => {
+  it('is rejected if its key derivation cost is too low to resist guessing', async () => {
     const weak = sealed.replace('"N": 131072', '"N": 2');
     expect(weak).not.toBe(sealed);
     expect((await failure(unseal(weak, passphrase, 'f'))).exitCode).toBe(2);
   });
 
   it.each(['../x', '/etc/passwd', 'a/b/c', 'ca/../../x', '.ssh/id'])(
-    'never holds the path %s',
+    'cannot contain the path %s',
     async (path) => {
       await expect(seal({ [path]: 'x' }, 'c1', passphrase)).rejects.toThrow();
     },

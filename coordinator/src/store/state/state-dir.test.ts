@@ -28,7 +28,7 @@ async function failure(act: Promise<unknown>): Promise<Failure> {
 const modeOf = async (path: string) => ((await stat(path)).mode & 0o777).toString(8);
 
 describe('a state directory', () => {
-  it('is private, and so is every file in it, whatever the umask', async () => {
+  it('and all its files are private, regardless of the umask', async () => {
     const before = process.umask(0);
     try {
       const dir = join(await scratch(), 'state');
@@ -46,14 +46,14 @@ describe('a state directory', () => {
     }
   });
 
-  it('that was there before, empty and open to all, is made private', async () => {
+  it('is made private if it already exists and is empty', async () => {
     const dir = await scratch();
     await chmod(dir, 0o755);
     await StateDir.create(dir, 'test');
     expect(await modeOf(dir)).toBe('700');
   });
 
-  it('that holds other things is refused, and they stay', async () => {
+  it('is refused and left unchanged if it contains other files', async () => {
     const dir = await scratch();
     await writeFile(join(dir, 'thesis.tex'), 'years of work');
     const { exitCode, parts } = await failure(StateDir.create(dir, 'test'));
@@ -61,7 +61,7 @@ describe('a state directory', () => {
     expect(await readdir(dir)).toEqual(['thesis.tex']);
   });
 
-  it('that already holds a cluster is refused: its CA keys are never overwritten', async () => {
+  it('is refused if it already contains a cluster, so that CA keys are never overwritten', async () => {
     const dir = await scratch();
     await writeFile(join(dir, 'cluster.yaml'), 'name: c1\n');
     await mkdir(join(dir, 'ca'));
@@ -69,13 +69,13 @@ describe('a state directory', () => {
     expect([exitCode, parts.what]).toEqual([6, `${dir} already contains cluster state`]);
   });
 
-  it('that is a file is refused', async () => {
+  it('is refused if the path is a file', async () => {
     const file = join(await scratch(), 'file');
     await writeFile(file, '');
     expect((await failure(StateDir.create(file, 'test'))).exitCode).toBe(6);
   });
 
-  it('that an interrupted init left is taken, and what it left is moved aside, not deleted', async () => {
+  it('is reused after an interrupted init, whose files are moved aside', async () => {
     const dir = await scratch();
     await mkdir(join(dir, 'ca'));
     await writeFile(join(dir, 'ca', 'etcd-root-ca-key.pem'), 'half');
@@ -87,7 +87,7 @@ describe('a state directory', () => {
   });
 
   it.each(['.bashrc', '.lock.notes', '.cluster.yaml.swp'])(
-    'with nothing but %s in it is of somebody else: refused, its mode as it was',
+    'is refused and keeps its mode if it contains only %s',
     async (name) => {
       const dir = await scratch();
       await chmod(dir, 0o755);
@@ -97,7 +97,7 @@ describe('a state directory', () => {
     },
   );
 
-  it('that two make at once is made by one; the other is told who, and moves nothing of it', async () => {
+  it('is created by one of two concurrent inits, and the second reports the lock holder', async () => {
     const dir = join(await scratch(), 'state');
     const first = await StateDir.create(dir, 'coordinator init');
     await first.state.makeDirectory('ca');
@@ -110,7 +110,7 @@ describe('a state directory', () => {
     await first.lock.release();
   });
 
-  it('that many find half made at once is taken by one of them', async () => {
+  it('is claimed by exactly one of several concurrent inits after an interrupted one', async () => {
     const dir = await scratch();
     await mkdir(join(dir, 'ca'));
     await writeFile(join(dir, 'ca', 'etcd-root-ca-key.pem'), 'half');
@@ -122,14 +122,14 @@ describe('a state directory', () => {
       if (outcome.status === 'rejected') expect(outcome.reason).toMatchObject({ exitCode: 6 });
   });
 
-  it('that is not there is told with both ways on, and exits 2', async () => {
+  it('that does not exist is a usage error that suggests init or --state', async () => {
     const { exitCode, parts } = await failure(StateDir.open('/nowhere/state'));
     expect(exitCode).toBe(2);
     expect(parts.what).toContain('/nowhere/state');
     expect(parts.next).toMatch(/coordinator init -f .*--state DIR/);
   });
 
-  it('with a damaged record is never guessed from', async () => {
+  it('reports a corrupt record instead of using it', async () => {
     const dir = await scratch();
     const { state } = await StateDir.create(dir, 'test');
     for (const text of ['', '{', '{"a": 1}', '{"a": "x", "b": 1}']) {
@@ -143,7 +143,7 @@ describe('a state directory', () => {
     }
   });
 
-  it('is changed by one coordinator at a time, and the second is told who has it', async () => {
+  it('is locked by one coordinator at a time, and the second reports the lock holder', async () => {
     const { state, lock } = await StateDir.create(await scratch(), 'coordinator bootstrap');
     const { exitCode, parts } = await failure(state.lock('coordinator token'));
     expect(exitCode).toBe(6);
@@ -152,7 +152,7 @@ describe('a state directory', () => {
     await (await state.lock('coordinator token')).release();
   });
 
-  describe('while a person is asked', () => {
+  describe('during a confirmation prompt', () => {
     const asked = async (meanwhile: (state: StateDir) => unknown) => {
       const { state, lock } = await StateDir.create(await scratch(), 'coordinator restore');
       await state.makeDirectory('nodes');
@@ -163,7 +163,7 @@ describe('a state directory', () => {
       return { state, lock, answer };
     };
 
-    it('is free for others, and locked again after the answer', async () => {
+    it('is unlocked, and is locked again after the answer', async () => {
       const { state, lock, answer } = await asked(async (shared) => {
         const other = await shared.lock('coordinator snapshot save');
         await shared.writeJson([], 'snapshots.json');
@@ -175,7 +175,7 @@ describe('a state directory', () => {
       await (await state.lock('coordinator token')).release();
     });
 
-    it('and changed by another command: the answer counts no more', async () => {
+    it('invalidates the answer if another command has changed it', async () => {
       for (const parts of [['bootstrap.json'], ['cluster.yaml'], ['nodes', 'etcd3.json']]) {
         const { state, lock, answer } = await asked((shared) => shared.write('{}', ...parts));
         expect((await failure(answer)).parts).toMatchObject({
@@ -187,7 +187,7 @@ describe('a state directory', () => {
       }
     });
 
-    it('and still being changed: the answer counts no more, and the other one keeps its lock', async () => {
+    it('invalidates the answer if another command still holds the lock, and leaves that lock intact', async () => {
       const { state, lock, answer } = await asked((shared) => shared.lock('coordinator defrag'));
       expect((await failure(answer)).parts.what).toContain('coordinator defrag');
       await lock.release();
@@ -196,7 +196,7 @@ describe('a state directory', () => {
   });
 });
 
-it('the state directory is the one named by the flag, then by the environment, then the usual one', () => {
+it('the state directory comes from the flag, then the environment, then the default', () => {
   const environment = { COORDINATOR_STATE: '/e', XDG_STATE_HOME: '/xdg' };
   expect(stateDirPath('/f', environment)).toBe('/f');
   expect(stateDirPath(undefined, environment)).toBe('/e');

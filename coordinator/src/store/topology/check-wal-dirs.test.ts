@@ -24,7 +24,7 @@ test.each([
   [file({ walDir: '/wal' }, {}, sameHost), ['etcd.walDir']],
   [file({}, { walDir: '/b/wal' }, sameHost), ['nodes.0.walDir']],
   [file({ walDir: '/wal' }, {}, { ...sameHost, walDir: '/wal/b' }), []],
-])('walDir conflicts, case %#', (topology, paths) => {
+])('a walDir that conflicts with another directory on its host is detected (case %#)', (topology, paths) => {
   expect(walDirConflicts(topologySchema.parse(topology)).map(({ path }) => path.join('.'))).toEqual(paths);
 });
 

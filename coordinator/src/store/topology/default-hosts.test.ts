@@ -6,7 +6,7 @@ import { parseTopology } from './read.js';
 const read = (more: string) =>
   parseTopology(`name: c\nnodes: [{ name: etcd0, address: 10.0.0.1 }]\n${more}`, 'c.yaml', () => '');
 
-it.each(['made', 'running'] as const)('defaultHosts can be applied to a cluster that is %s', (stage) => {
+it.each(['made', 'running'] as const)('defaultHosts can be changed in the cluster stage "%s"', (stage) => {
   const changes = differences(read('').topology, read('pki: { defaultHosts: [] }').topology);
   expect(changes).toEqual([{ path: 'pki.defaultHosts', before: null, after: [] }]);
   expect([notApplicable(changes, stage), changesMembers(changes)]).toEqual([[], false]);

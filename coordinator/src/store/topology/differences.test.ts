@@ -8,13 +8,13 @@ const read = (text: string) => parseTopology(text, 'c.yaml', () => '').topology;
 const between = (after: string) =>
   differences(read(threeNodes), read(after)).map(({ path, before, after: now }) => [path, before, now]);
 
-it('nothing differs where only defaults are spelled out or comments are added', () => {
+it('explicit defaults and comments are not differences', () => {
   expect(between(`# a remark\n${threeNodes}healing: { orphan: 15m }\netcd: { clientPort: 2379 }\n`)).toEqual(
     [],
   );
 });
 
-it('every key that differs is named as in the file, with both values', () => {
+it('each changed key is reported by its path, with the old and new value', () => {
   expect(
     between(`${threeNodes.replace('10.0.0.12', '10.0.0.13')}healing: { mode: watch, hang: 20s }\n`),
   ).toEqual([
@@ -24,7 +24,7 @@ it('every key that differs is named as in the file, with both values', () => {
   ]);
 });
 
-it('a node that is left out and another key of the certificates differ', () => {
+it('a removed node and a changed key size are reported', () => {
   const paths = between(threeNodes.replace(/^.*n2.*$/m, '').replace('256', '384')).map(([path]) => path);
   expect(paths).toContain('nodes[2]');
   expect(paths).toContain('pki.key.size');

@@ -8,11 +8,11 @@ import { healingPolicy, healingSchema } from './healing-settings.js';
 import { topologyJsonSchema } from './json-schema.js';
 import { topologyTemplate } from './template.js';
 
-it('left out, it is the policy that agents have by themselves', () => {
+it("an omitted healing section yields the agent's default policy", () => {
   expect(healingPolicy(healingSchema.parse(undefined))).toEqual(healingPolicySchema.parse({}));
 });
 
-it('is read in the units that it is written in', () => {
+it('healing durations are converted to milliseconds', () => {
   const settings = healingSchema.parse({
     mode: 'watch',
     evidence: '1500ms',
@@ -27,14 +27,14 @@ it('is read in the units that it is written in', () => {
   });
 });
 
-it('has every one of its keys in the template, with the default that counts without it', () => {
+it('the template lists every healing key with its default', () => {
   const { healing } = parse(topologyTemplate) as { healing: Record<string, unknown> };
   const defaults = healingSchema.parse(undefined);
   expect(Object.keys(healing)).toEqual(Object.keys(defaults));
   expect(healingSchema.parse(healing)).toEqual(defaults);
 });
 
-it('has every key with a reason in the JSON schema', () => {
+it('the JSON schema has a description and a default for every healing key', () => {
   const schema = topologyJsonSchema() as {
     properties: { healing: { properties: Record<string, { description?: string; default?: unknown }> } };
   };
@@ -46,13 +46,13 @@ it('has every key with a reason in the JSON schema', () => {
   }
 });
 
-it('stands for every number of the policy, once', () => {
+it("the healing section has as many keys as the agent's policy", () => {
   expect(Object.keys(healingSchema.parse(undefined))).toHaveLength(
     Object.keys(healingPolicySchema.shape).length,
   );
 });
 
-it('docs/healing.md tells the defaults', () => {
+it('the defaults in docs/healing.md match the schema', () => {
   const text = readFileSync(resolve(import.meta.dirname, '../../../../docs/healing.md'), 'utf8');
   const units = { s: 's', min: 'm' } as const;
   const table = text.slice(text.indexOf('## What is repaired'), text.indexOf('The names in parentheses'));

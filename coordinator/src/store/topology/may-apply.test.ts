@@ -19,12 +19,12 @@ const authorities = ['name', 'pki.ca.key.size'];
 const lives = ['pki.expiry', 'pki.caExpiry', 'pki.ca.expiry', 'pki.leaf.expiry'];
 const policies = ['healing.mode', 'snapshots', 'snapshots.every', 'etcd.install', 'etcd.install.from'];
 
-it('before a cluster runs, all may change but what its CAs were made for', () => {
+it('before bootstrap, everything can change except the cluster name and PKI settings', () => {
   const all = [...members, ...places, ...authorities, ...lives, ...policies].map(change);
   expect(paths(notApplicable(all, 'made'))).toEqual([...authorities, ...lives]);
 });
 
-it('of a running cluster settings and places may change, with restarts, and policies without one', () => {
+it('in a running cluster, settings change with a restart, addresses with a move, policies with neither', () => {
   const all = [...members, ...places, ...settings, ...authorities, ...lives, ...policies].map(change);
   expect(paths(notApplicable(all, 'running'))).toEqual([...members, ...authorities]);
   expect(paths(all.filter(needsRestart))).toEqual(settings);

@@ -20,7 +20,7 @@ const read = (text: string) => parseTopology(text, 'cluster.yaml', () => '').top
 const addresses = (text: string) => nodeAddressesOf(read(text));
 const moved = (text: string) => movesOf(addresses(before), addresses(text));
 
-it('another address moves etcd, another name only takes a certificate, another agentPort neither', () => {
+it('a new address moves etcd, a new DNS name only needs a certificate, a new agent port neither', () => {
   const changes = (text: string) =>
     moved(text).map((move) => [move.after.name, movesEtcd(move), changesCertificates(move)]);
   expect(changes(before.replace('10.0.0.1', '10.0.0.9'))).toEqual([['a', true, true]]);
@@ -36,7 +36,7 @@ it('another address moves etcd, another name only takes a certificate, another a
   expect(changes(before)).toEqual([]);
 });
 
-it('two nodes do not swap their places, and a free one is nobody’s', () => {
+it('nodes cannot swap addresses, but can move to an unused one', () => {
   const swapped = before.replace('10.0.0.1', 'x').replace('10.0.0.2', '10.0.0.1').replace('x', '10.0.0.2');
   expect(moveAddressConflicts(addresses(before), moved(swapped))).toEqual([
     'a would move to an address and port that b currently uses',
@@ -45,7 +45,7 @@ it('two nodes do not swap their places, and a free one is nobody’s', () => {
   expect(moveAddressConflicts(addresses(before), moved(before.replace('10.0.0.1', '10.0.0.9')))).toEqual([]);
 });
 
-it('a certificate is good for both places while a node moves', () => {
+it('a certificate covers the old and new addresses while a node moves', () => {
   const [move] = moved(before.replace('10.0.0.2, dns: [b.example.org]', '10.0.0.8, dns: [db.example.org]'));
   expect(withOldAndNewAddresses(move!)).toMatchObject({
     address: '10.0.0.8',
@@ -55,10 +55,10 @@ it('a certificate is good for both places while a node moves', () => {
 });
 
 it.each([
-  ['an address', before.replace('10.0.0.1', '10.0.0.9')],
-  ['a port of all', `${before}etcd: { clientPort: 4001, listenClient: ["127.0.0.1"] }\n`],
-  ['other names', before.replace(', dns: [b.example.org]', ', ips: [10.1.0.2]')],
-])('the file follows each node that has moved: %s', (_what, after) => {
+  ['one address', before.replace('10.0.0.1', '10.0.0.9')],
+  ['the client port of all nodes', `${before}etcd: { clientPort: 4001, listenClient: ["127.0.0.1"] }\n`],
+  ['certificate names', before.replace(', dns: [b.example.org]', ', ips: [10.1.0.2]')],
+])('the stored file is updated node by node for a change of %s', (_what, after) => {
   const names = ['a', 'b'];
   let text = before;
   for (const [at, name] of names.entries()) {

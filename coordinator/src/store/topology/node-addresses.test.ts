@@ -8,8 +8,8 @@ import { topologySchema } from './schema.js';
 
 const nodeAddresses = (written: unknown) => nodeAddressesOf(topologySchema.parse(written));
 
-describe('a place', () => {
-  it('takes ports and data dir from the node, and from the cluster where the node has none', () => {
+describe('node address resolution', () => {
+  it("uses the node's ports and data directory, and falls back to the cluster's", () => {
     const found = nodeAddresses({
       name: 'c1',
       agent: { port: 3400 },
@@ -53,7 +53,7 @@ describe('a place', () => {
     ]);
   });
 
-  it('advertises a DNS name in lower case, and binds only the peer network for members', () => {
+  it('advertises a DNS name in lowercase, and listens for peers only on peerAddress', () => {
     const nodes = [{ name: 'a', address: 'Etcd0.Example.org', peerAddress: '10.2.0.1' }];
     expect(nodeAddresses({ name: 'c', nodes })).toMatchObject([
       {
@@ -79,7 +79,7 @@ describe('a place', () => {
     expect(topologySchema.safeParse({ name: 'c', nodes: [{ name: 'a', address }] }).success).toBe(false),
   );
 
-  it('serves clients where the cluster or the node says, and at its own address always', () => {
+  it("listens for clients on the node's or cluster's listenClient, and always on the node's address", () => {
     const listens = (listenClient: string[], own?: string[]) => {
       const node = {
         name: 'a',
@@ -110,14 +110,14 @@ describe('a place', () => {
     expect(listens(['::'])).toEqual(['10.9.0.1', '[::]:2379']);
   });
 
-  it('with IPv6 has its address in brackets and in one spelling: the id of a member is a hash of its URL', () => {
+  it('normalizes and brackets IPv6 addresses, because the member ID is a hash of the peer URL', () => {
     const urls = ['fd00::1', 'fd00:0:0::0001', 'FD00::1'].map(
       (address) => nodeAddresses({ name: 'c', nodes: [{ name: 'a', address }] })[0]!.peerURL,
     );
     expect(new Set(urls)).toEqual(new Set(['https://[fd00::1]:2380']));
   });
 
-  it('has URLs that say its address and its ports, whatever the topology', () => {
+  it("yields https URLs with the node's ports and a unique peer URL, for any topology", () => {
     fc.assert(
       fc.property(validTopology, (written) => {
         const found = nodeAddresses(written);
@@ -136,8 +136,8 @@ describe('a place', () => {
   });
 });
 
-describe('the ids a cluster will have', () => {
-  it('are those that etcd derives from peer URLs and token', () => {
+describe('the expected member and cluster IDs', () => {
+  it('match those that etcd derives from the peer URLs and the token', () => {
     const found = nodeAddresses({
       name: 'c',
       nodes: [
@@ -165,7 +165,7 @@ describe('the ids a cluster will have', () => {
     );
   });
 
-  it('are all others with another token: data of an earlier bootstrap cannot be taken for this one', () => {
+  it('all change with the token, so data from an earlier bootstrap cannot be mistaken for current', () => {
     fc.assert(
       fc.property(validTopology, (written) => {
         const found = nodeAddresses(written);

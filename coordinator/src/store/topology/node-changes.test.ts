@@ -8,7 +8,7 @@ import type { Topology } from './read.js';
 const topology = (nodes: Readonly<Record<string, string>>) =>
   ({ nodes: Object.entries(nodes).map(([name, address]) => ({ name, address })) }) as unknown as Topology;
 
-it('a node in the middle of the list that goes, one that comes and one that moves are told apart', () => {
+it('removed, added and moved nodes are distinguished by name, regardless of position', () => {
   const before = topology({ a: '10.0.0.1', b: '10.0.0.2', c: '10.0.0.3' });
   const after = topology({ d: '10.0.0.4', c: '10.0.0.9', a: '10.0.0.1' });
   const changes = changesByName(before, after);
@@ -17,13 +17,13 @@ it('a node in the middle of the list that goes, one that comes and one that move
   expect(droppedNodes(changes)).toEqual(['b']);
 });
 
-it('another order of the same nodes changes nothing', () => {
+it('reordering the nodes is not a change', () => {
   expect(
     changesByName(topology({ a: '10.0.0.1', b: '10.0.0.2' }), topology({ b: '10.0.0.2', a: '10.0.0.1' })),
   ).toEqual([]);
 });
 
-it('a new node takes a place of its own, once, and is not wanted any more when it goes', () => {
+it('adding a node to the record is idempotent, and removing it marks it as unwanted', () => {
   const [first, second, third] = nodeAddresses(3);
   const record = recordOf([first!, second!], true);
   const grown = withNodes(record, [first!, second!, third!], ['n2']);

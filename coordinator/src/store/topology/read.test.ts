@@ -39,16 +39,16 @@ describe('a topology', () => {
       'c.yaml:3: nodes[0].adress is not a known key',
     ],
     [
-      'text where a number belongs',
+      'an invalid duration',
       `${threeNodes}etcd: { heartbeatInterval: fast }\n`,
       'c.yaml:7: etcd.heartbeatInterval "fast" is not a valid duration, such as 250ms',
     ],
     [
-      'a list where text belongs',
+      'a list instead of a string',
       `${threeNodes.replace('name: c1', 'name: [5]')}`,
       'c.yaml:1: name must be a string',
     ],
-    ['a list where a mapping belongs', `${threeNodes}etcd: [1]\n`, 'c.yaml:7: etcd must be a mapping'],
+    ['a list instead of a mapping', `${threeNodes}etcd: [1]\n`, 'c.yaml:7: etcd must be a mapping'],
     [
       'a port out of range',
       nodes('{ name: a, address: 10.0.0.1, clientPort: 70000 }'),
@@ -65,21 +65,21 @@ describe('a topology', () => {
       'c.yaml:3: nodes[0].peerAddress localhost is a loopback address: the other hosts cannot reach it',
     ],
     [
-      'an address that is no host',
+      'a wildcard address',
       nodes('{ name: a, address: 0.0.0.0 }'),
       'c.yaml:3: nodes[0].address "0.0.0.0" is not a unicast address',
     ],
     [
-      'an unseen character in a subject',
+      'an invisible character in a subject',
       `${threeNodes.split('pki:')[0]}pki: { names: [{ C: DE, O: Grö\u200bße }] }\n`,
       'c.yaml:6: pki.names[0].O "Grö\\u200bße" contains the invisible character U+200B; delete the value and retype it',
     ],
     ['no nodes in the list', 'name: c1\nnodes: []\n', 'c.yaml:2: nodes must list at least one node'],
     ['nodes without a value', 'name: c1\nnodes:\n', 'c.yaml:2: nodes must be a list, not null'],
     ['no nodes at all', 'name: c1\n', 'c.yaml:1: nodes is required'],
-    ['a key twice', 'name: c1\nname: c2\n', 'c.yaml:2: duplicate key name'],
+    ['a duplicate key', 'name: c1\nname: c2\n', 'c.yaml:2: duplicate key name'],
     [
-      'a name twice',
+      'a duplicate node name',
       nodes(
         '{ name: a, address: 10.0.0.1 }',
         '{ name: b, address: 10.0.0.2 }',
@@ -88,7 +88,7 @@ describe('a topology', () => {
       'c.yaml:5: nodes[2].name a is already the name of nodes[0]',
     ],
     [
-      'an address twice',
+      'a duplicate address',
       nodes(
         '{ name: a, address: 10.0.0.1 }',
         '{ name: b, address: 10.0.0.2 }',
@@ -97,7 +97,7 @@ describe('a topology', () => {
       'c.yaml:5: nodes[2].address 10.0.0.1 is already the address of a, with the same ports',
     ],
     [
-      'one port for two doors of a node',
+      'the same port for two listeners of a node',
       nodes('{ name: a, address: 10.0.0.1, peerPort: 2379 }'),
       "c.yaml:3: nodes[0].peerPort 10.0.0.1 port 2379 is already in use as a's clientPort",
     ],
@@ -106,11 +106,11 @@ describe('a topology', () => {
       `${threeNodes}etcd: { heartbeatInterval: 500, electionTimeout: 1000 }\n`,
       'c.yaml:7: etcd.electionTimeout 1000 ms is less than five heartbeat intervals of 500 ms: etcd would not start',
     ],
-  ])('with %s is refused with its line and what stands there', (_what, text, line) => {
+  ])('with %s is rejected, with the line number and the problem', (_what, text, line) => {
     expect(problems(text)).toEqual([line]);
   });
 
-  it('with one port written twice for two nodes of one host names the other owner', () => {
+  it('with the same port for two nodes on one host is rejected, naming the other node', () => {
     const text = nodes(
       '{ name: a, address: 10.0.0.1 }',
       '{ name: b, address: 10.0.0.1, agentPort: 3400, clientPort: 2380, peerPort: 3380, dataDir: /b }',
@@ -120,7 +120,7 @@ describe('a topology', () => {
     );
   });
 
-  it('with two nodes on one host needs a data dir for each', () => {
+  it('with two nodes on one host requires a separate data directory for each', () => {
     const text = nodes(
       '{ name: a, address: 10.0.0.1 }',
       '{ name: b, address: 10.0.0.1, agentPort: 3400, clientPort: 3379, peerPort: 3380 }',
@@ -130,14 +130,14 @@ describe('a topology', () => {
     ]);
   });
 
-  it('with one IPv6 address in two spellings has it twice', () => {
+  it('with two spellings of one IPv6 address is rejected as a duplicate', () => {
     const text = nodes('{ name: a, address: "fd00::1" }', '{ name: b, address: "fd00:0::0001" }');
     expect(problems(text)).toEqual([
       'c.yaml:4: nodes[1].address fd00:0::0001 is already the address of a, with the same ports',
     ]);
   });
 
-  it('with a loopback address beside real ones is refused: the others could not reach it', () => {
+  it('that mixes loopback and routable addresses is rejected', () => {
     const text = nodes(
       '{ name: a, address: 10.0.0.1 }',
       '{ name: b, address: 127.0.0.1 }',
@@ -148,14 +148,14 @@ describe('a topology', () => {
     ]);
   });
 
-  it('has everything that is wrong told at once, in the order of its lines', () => {
+  it('with several problems reports all of them in line order', () => {
     const found = problems(
       'name: c 1\ncolour: red\nnodes:\n  - { name: a, address: 1.2.3 }\n  - { name: b }\netcd: { clientPort: x }\n',
     );
     expect(found.map((line) => /^c\.yaml:(\d+)/.exec(line)![1])).toEqual(['1', '2', '4', '5', '6']);
   });
 
-  it('with an even number of voters is a warning and is accepted', () => {
+  it('with an even number of voters is accepted with a warning', () => {
     const text = nodes('{ name: a, address: 10.0.0.1 }', '{ name: b, address: 10.0.0.2 }');
     const { warnings, topology } = parse(text);
     expect(topology.nodes).toHaveLength(2);
@@ -168,7 +168,7 @@ describe('a topology', () => {
     ]);
   });
 
-  it('has a retention as etcd writes it, a number without a unit', () => {
+  it('accepts a compaction retention without a unit, as etcd does', () => {
     const etcd = (retention: string) =>
       parse(`${threeNodes}etcd: { autoCompactionMode: revision, autoCompactionRetention: ${retention} }\n`);
     for (const retention of ['1000', '"1000"'])
@@ -176,11 +176,11 @@ describe('a topology', () => {
     expect(() => etcd('fast')).toThrow();
   });
 
-  it('of three has no warning', () => {
+  it('with three nodes has no warnings', () => {
     expect(parse(threeNodes).warnings).toEqual([]);
   });
 
-  it('that cannot be read says how to get one, and exits 2', () => {
+  it('that cannot be read is a usage error that suggests the template command', () => {
     const { text, exitCode } = showFailure(caught(() => readTopology('/nowhere/c.yaml')));
     expect(exitCode).toBe(2);
     expect(text).toBe(
@@ -189,7 +189,7 @@ describe('a topology', () => {
     );
   });
 
-  it('as the template prints it is valid, and has the documented CA settings', () => {
+  it('from the template is valid and has the documented CA settings', () => {
     const { topology, warnings } = parse(topologyTemplate);
     expect(warnings).toEqual([]);
     expect(topology.pkiSettings.ca).toEqual({
@@ -204,7 +204,7 @@ describe('a topology', () => {
   });
 });
 
-describe('cfssl files that a topology names', () => {
+describe('cfssl files in a topology', () => {
   const named = (pki: string) => `${threeNodes.split('pki:')[0]}pki: ${pki}\n`;
   const csr = JSON.stringify({
     CN: 'etcd',
@@ -213,25 +213,25 @@ describe('cfssl files that a topology names', () => {
     names: [{ C: 'DE', O: 'x' }],
   });
 
-  it('that are missing are told with the line that names them', () => {
+  it('are reported with the referencing line if they are missing', () => {
     expect(problems(named('{ csr: gone.json }'))).toEqual([
       'c.yaml:6: pki.csr cannot read gone.json: there is no such file',
     ]);
   });
 
-  it('that are no JSON are told likewise', () => {
+  it('are reported with the referencing line if they are not valid JSON', () => {
     expect(problems(named('{ csr: a.json }'), { 'a.json': '{ "CN": ' })[0]).toMatch(
       /^c\.yaml:6: pki\.csr .*a\.json/,
     );
   });
 
-  it('are not silently joined with keys that say something else', () => {
+  it('are rejected if the topology sets the same keys', () => {
     expect(problems(named('{ csr: a.json, key: { algo: ecdsa, size: 256 } }'), { 'a.json': csr })).toEqual([
       'c.yaml:6: pki.key is also set by the referenced cfssl files: use one or the other',
     ]);
   });
 
-  it('with hosts that no node has are used, with a warning that names the hosts', () => {
+  it('cause a warning that lists any hosts that belong to no node', () => {
     const { warnings, topology } = parse(named('{ csr: a.json }'), { 'a.json': csr });
     expect(topology.pkiSettings.leaf.names).toEqual([{ C: 'DE', O: 'x' }]);
     expect(warnings.map(({ message }) => message)).toEqual([
@@ -246,7 +246,7 @@ describe('cfssl files that a topology names', () => {
     return [topology.pkiSettings.leaf.expiry, ...warnings.map(({ message }) => message)];
   };
 
-  it('with an expiry in default and the usages in a profile, as most policies are, are used by that profile, which is said', () => {
+  it('use the only profile if the default has no usages, and report that choice', () => {
     const one = {
       default: { expiry: '8760h' },
       profiles: { kubernetes: { expiry: '87600h', usages: both } },
@@ -256,7 +256,7 @@ describe('cfssl files that a topology names', () => {
     expect(profiled('{ config: p.json }', { profiles: one.profiles })).toEqual(['87600h', said]);
   });
 
-  it('with profiles for servers, clients and members, as many tutorials have them, are used by the last one', () => {
+  it('use the peer profile if there are server, client and peer profiles', () => {
     const profiles = {
       server: { expiry: '1h', usages: ['server auth'] },
       client: { expiry: '2h', usages: ['client auth'] },
@@ -268,7 +268,7 @@ describe('cfssl files that a topology names', () => {
     ]);
   });
 
-  it('with several profiles name those that etcd could use, and take the one that is chosen', () => {
+  it('require pki.profile if several profiles fit, and validate it', () => {
     const usages = ['server auth'];
     const profiles = {
       server: { expiry: '1h', usages },
@@ -292,7 +292,7 @@ describe('cfssl files that a topology names', () => {
     ]);
   });
 
-  it("without a default, and without one profile that fits, go by cfssl's own default, which is said", () => {
+  it("use cfssl's default, with a warning, if there is no default and no profile is selected", () => {
     const server = { expiry: '1h', usages: ['server auth'] };
     const peer = { expiry: '2h', usages: both };
     for (const profiles of [{ server }, { server, peer }])
@@ -303,7 +303,7 @@ describe('cfssl files that a topology names', () => {
     expect(profiled('{ config: p.json, profile: peer }', { profiles: { server, peer } })).toEqual(['2h']);
   });
 
-  it('that say how long the CA lives are obeyed; one that ends before what it signs is a warning', () => {
+  it('set the CA lifetime, with a warning if it is shorter than the certificate lifetime', () => {
     const ca = (expiry: string) => ({ 'ca.json': JSON.stringify({ CN: 'ca', ca: { expiry } }) });
     const text = named('{ caCsr: ca.json, expiry: 87600h }');
     const long = parse(text, ca('876000h'));
@@ -314,7 +314,7 @@ describe('cfssl files that a topology names', () => {
     ]);
   });
 
-  it('with a policy that lacks a usage etcd needs are refused', () => {
+  it('are rejected if the policy lacks a usage that etcd needs', () => {
     const config = JSON.stringify({
       signing: { default: { expiry: '8760h', usages: ['signing', 'server auth'] } },
     });
@@ -330,5 +330,5 @@ function caught(act: () => unknown): unknown {
   } catch (error) {
     return error;
   }
-  throw new Error('nothing was thrown');
+  throw new Error('expected an error, but none was thrown');
 }

@@ -9,7 +9,7 @@ import { parseTopology } from './read.js';
 import { topologySchema } from './schema.js';
 
 const noFiles = (name: string): string => {
-  throw new Error(`nothing was named, and ${name} was read`);
+  throw new Error(`unexpected read of ${name}`);
 };
 const parse = (text: string) => parseTopology(text, 'c.yaml', noFiles);
 
@@ -29,13 +29,13 @@ const mutations: Readonly<Record<string, Mutation>> = {
       (topology as unknown as Record<string, unknown>).raft = {};
     },
   },
-  'a name left out': {
+  'a missing name': {
     path: /\.name is required/,
     change: ({ nodes }, pick) => {
       delete nodes[pick % nodes.length]!.name;
     },
   },
-  'an address that is none': {
+  'an invalid address': {
     path: /\.address "999\.1\.1\.1" is not an IP address/,
     change: ({ nodes }, pick) => {
       nodes[pick % nodes.length]!.address = '999.1.1.1';
@@ -53,7 +53,7 @@ const mutations: Readonly<Record<string, Mutation>> = {
       nodes[pick % nodes.length]!.peerPort = 0;
     },
   },
-  'a node copied': {
+  'a duplicate node': {
     path: /\.name .* is already the name of/,
     change: ({ nodes }, pick) => {
       const copy = structuredClone(nodes[pick % nodes.length]!);
@@ -67,13 +67,13 @@ const mutations: Readonly<Record<string, Mutation>> = {
       nodes[pick % nodes.length]!.dataDir = 'etcd';
     },
   },
-  'an election timeout too short': {
+  'a short election timeout': {
     path: /etcd\.electionTimeout .* less than five heartbeat intervals/,
     change: (topology) => {
       topology.etcd = { heartbeatInterval: 1000, electionTimeout: 4999 };
     },
   },
-  'an etcd from nowhere': {
+  'an unknown etcd source': {
     path: /etcd\.install.* must be \{ from: package \} or \{ from: file,/,
     change: (topology) => {
       topology.etcd = { ...topology.etcd, install: { from: 'internet' } as never };
@@ -91,13 +91,13 @@ const mutations: Readonly<Record<string, Mutation>> = {
       topology.etcd = { ...topology.etcd, install: { from: 'package', version: '3.5.30' } as never };
     },
   },
-  'a wait without a unit': {
+  'a duration without a unit': {
     path: /healing\.orphan "900" is not a valid duration/,
     change: (topology) => {
       topology.healing = { orphan: '900' };
     },
   },
-  'a wait that no agent takes': {
+  'a duration out of range': {
     path: /healing\.hang "0s" is not between 1s and 1d/,
     change: (topology) => {
       topology.healing = { hang: '0s' };
@@ -109,7 +109,7 @@ const mutations: Readonly<Record<string, Mutation>> = {
       topology.pki = { key: { algo: 'rsa', size: 1024 } };
     },
   },
-  'an unseen character in a subject': {
+  'an invisible character in a subject': {
     path: /pki\.names\[0\]\.O .* invisible character/,
     change: (topology) => {
       topology.pki = { names: [{ O: '北京\u200b' }] };
@@ -118,7 +118,7 @@ const mutations: Readonly<Record<string, Mutation>> = {
 };
 
 describe('any valid topology', () => {
-  it('comes back from its text as it was meant, in block and in flow style', () => {
+  it('round-trips through block-style and flow-style YAML', () => {
     fc.assert(
       fc.property(validTopology, fc.constantFrom('block' as const, 'flow' as const), (written, style) => {
         const { topology } = parse(topologyText(written, style));
@@ -129,7 +129,7 @@ describe('any valid topology', () => {
     );
   });
 
-  it('comes back from a text that spells out every default', () => {
+  it('round-trips with every default written out', () => {
     fc.assert(
       fc.property(validTopology, (written) => {
         const { pkiSettings: _, ...first } = parse(topologyText(written)).topology;
@@ -140,7 +140,7 @@ describe('any valid topology', () => {
     );
   });
 
-  it('has no finding but about the number of its voters', () => {
+  it('has no findings except a warning about the number of voters', () => {
     fc.assert(
       fc.property(validTopology, (written) => {
         const findings = checkTopology(topologySchema.parse(written));
@@ -154,8 +154,8 @@ describe('any valid topology', () => {
   });
 });
 
-describe('one slip in any valid topology', () => {
-  it.each(Object.entries(mutations))('%s: is found, with file and line', (_name, { path, change }) => {
+describe('a single mistake in any valid topology', () => {
+  it.each(Object.entries(mutations))('%s is reported with file and line', (_name, { path, change }) => {
     fc.assert(
       fc.property(
         validTopology,
@@ -177,7 +177,7 @@ describe('one slip in any valid topology', () => {
   });
 });
 
-it('any text at all is read or refused, and never breaks the reader', () => {
+it('arbitrary text is parsed or rejected without crashing the reader', () => {
   fc.assert(
     fc.property(fc.oneof(fc.string(), fc.json(), fc.string({ unit: 'binary' })), (text) => {
       const reading = readStrictYaml(text, topologySchema, 'c.yaml');

@@ -14,7 +14,7 @@ function recovery(seen: RecoveryInputs): Extract<RecoverPlan, { kind: 'recover' 
 }
 
 describe('a recovery is refused', () => {
-  it('while a read still goes through anybody, by its agent’s word or the coordinator’s own', () => {
+  it('if a linearizable read succeeds on any node, for its agent or for the coordinator', () => {
     const lost = [node(0, 3, {}), node(1, 3, 'wiped'), node(2, 3, 'wiped')];
     expect(planRecover(situation(lost)).kind).toBe('recover');
     expect(planRecover(situation([node(0, 3, { healthy: true }), ...lost.slice(1)]))).toEqual({
@@ -27,7 +27,7 @@ describe('a recovery is refused', () => {
     });
   });
 
-  it('where a majority has its data: it says what starts them', () => {
+  it('if a majority has its data, and the plan lists the commands that start those members', () => {
     const plan = planRecover(
       situation([
         node(0, 3, 'wiped'),
@@ -48,7 +48,7 @@ describe('a recovery is refused', () => {
     });
   });
 
-  it('where a majority has its data, and an older agent reads their roles out of a database that has them wrong', () => {
+  it('if a majority has its data, even if an older agent misreports the voters as learners', () => {
     const stopped = [1, 2].map((at) => asLearners(node(at, 3, { etcd: 'stopped' })));
     expect(planRecover(situation([node(0, 3, 'wiped'), ...stopped]))).toMatchObject({
       kind: 'start',
@@ -56,14 +56,14 @@ describe('a recovery is refused', () => {
     });
   });
 
-  it('where a majority runs and finds no leader', () => {
+  it('if a majority is running without a leader', () => {
     expect(planRecover(situation([node(0, 3, {}), node(1, 3, {}), silentNode(2)]))).toMatchObject({
       kind: 'start',
       intact: [{ runs: true }, { runs: true }],
     });
   });
 
-  it('while a node is silent and was not given up by name', () => {
+  it('if an unreachable node is not named in --give-up', () => {
     const seen = [node(0, 5, {}), node(1, 5, 'wiped'), silentNode(2), silentNode(3), silentNode(4)];
     expect(planRecover(situation(seen, { givenUp: ['etcd3'] }))).toMatchObject({
       kind: 'silent',
@@ -77,7 +77,7 @@ describe('a recovery is refused', () => {
     });
   });
 
-  it('where no node has data any more: it says where the newest is that was moved aside', () => {
+  it('if no node has data, and the plan lists the newest quarantined copies', () => {
     const of = (at: number, ...quarantines: readonly [string, string][]) => {
       const seen = node(at, 3, 'wiped');
       if (seen.kind !== 'reported') expect.unreachable();
@@ -93,7 +93,7 @@ describe('a recovery is refused', () => {
     expect(plan).toMatchObject({ kind: 'noData', aside: [{ path: '/d' }, { path: '/b' }] });
   });
 
-  it('where a node that answers is given up, where none has data, and where the wished one has none', () => {
+  it('if --give-up names a reachable node, no node has data, or --from names a node without data', () => {
     const lost = [node(0, 3, {}), node(1, 3, 'wiped'), node(2, 3, 'wiped')];
     expect(planRecover(situation(lost, { givenUp: ['etcd1'] }))).toEqual({
       kind: 'notSilent',
@@ -107,17 +107,17 @@ describe('a recovery is refused', () => {
   });
 });
 
-it('a host that was enrolled anew and never configured may be given up, and takes no part then', () => {
+it('a re-enrolled host without a spec can be excluded with --give-up', () => {
   const fresh = node(1, 3, 'wiped');
   if (fresh.kind !== 'reported') expect.unreachable();
   const enrolled = { ...fresh, report: { ...fresh.report, spec: { kind: 'none' as const } } };
   const lost = [node(0, 3, {}), enrolled, node(2, 3, 'wiped')];
-  expect(recovery(situation(lost)).takePart, 'for the restore to refuse').toContain('etcd1');
+  expect(recovery(situation(lost)).takePart, 'the restore rejects it later').toContain('etcd1');
   expect(recovery(situation(lost, { givenUp: ['etcd1'] })).takePart).toEqual(['etcd0', 'etcd2']);
 });
 
-describe('an older disk', () => {
-  it('does not count for a majority: two of three that were set back would forget what the third has acknowledged', () => {
+describe('a disk that was rolled back', () => {
+  it('does not count toward a majority, because it may lack acknowledged writes', () => {
     const plan = recovery(
       situation(
         [
@@ -134,7 +134,7 @@ describe('an older disk', () => {
 });
 
 describe('the recommended survivor', () => {
-  it('is the one that knows of most committed entries, before the one whose log is longer', () => {
+  it('has the highest commit index, even if another log is longer', () => {
     const plan = recovery(
       situation([
         node(0, 5, { committed: 90, more: 20 }),
@@ -148,7 +148,7 @@ describe('the recommended survivor', () => {
     expect(plan.reason).toContain('(95, compared with 90 on etcd0)');
   });
 
-  it('is one whose log goes further, by term first, and then one that runs, where all know as much', () => {
+  it('is chosen by last term, then last index, then a running etcd, if commit indexes are equal', () => {
     const wiped = [2, 3, 4].map((at) => node(at, 5, 'wiped'));
     const of = (first: Disk, second: Disk) =>
       recovery(situation([node(0, 5, first), node(1, 5, second), ...wiped])).recommended.survivor.node;
@@ -157,7 +157,7 @@ describe('the recommended survivor', () => {
     expect(of({ etcd: 'stopped' }, {})).toBe('etcd1');
   });
 
-  it('may be overruled by name', () => {
+  it('can be overridden with --from', () => {
     const plan = recovery(
       situation(
         [node(0, 5, {}), node(1, 5, { committed: 50 }), ...[2, 3, 4].map((at) => node(at, 5, 'wiped'))],
@@ -171,12 +171,12 @@ describe('the recommended survivor', () => {
   });
 });
 
-describe('what was agreed to', () => {
+describe('a confirmed recovery plan', () => {
   const wiped = [2, 3, 4].map((at) => node(at, 5, 'wiped'));
   const of = (first: Disk, second: Disk, from?: string) =>
     recovery(situation([node(0, 5, first), node(1, 5, second), ...wiped], { from }));
 
-  it('holds while another that has as much comes before it, and not where one has more or it has less itself', () => {
+  it('stays valid on a tie, but not if another survivor is ahead or the chosen one falls back', () => {
     const before = of({}, { etcd: 'stopped' });
     expect(isStillValid(before, of({ etcd: 'stopped' }, {}, 'etcd0'), false)).toBe(true);
     const further = of({}, { committed: 101 }, 'etcd0');
@@ -185,19 +185,19 @@ describe('what was agreed to', () => {
     expect(isStillValid(before, of({ committed: 99 }, { committed: 99 }, 'etcd0'), true)).toBe(false);
   });
 
-  it('does not hold where other nodes answer', () => {
+  it('becomes invalid if the set of reachable nodes changes', () => {
     const seen = [node(0, 5, {}), node(1, 5, 'wiped'), ...wiped.slice(0, 2), silentNode(4)];
     const before = recovery(situation(seen, { givenUp: ['etcd4'] }));
     expect(isStillValid(before, recovery(situation([...seen.slice(0, 4), wiped[2]!])), false)).toBe(false);
   });
 });
 
-describe('what could be lost', () => {
+describe('the potential data loss', () => {
   const wiped = [node(1, 3, 'wiped'), node(2, 3, 'wiped')];
   const lossesOf = (disk: Disk, others = wiped) =>
     recovery(situation([node(0, 3, disk), ...others])).chosen.losses;
 
-  it('is everything after the last read that went through it, and no count', () => {
+  it("is an unknown number of writes after the survivor's last linearizable read", () => {
     expect(lossesOf({ servedIndex: 100 })).toEqual({
       kept: { before: instant },
       missing: undefined,
@@ -205,12 +205,12 @@ describe('what could be lost', () => {
     });
   });
 
-  it('is not known where no read was ever seen, or its data is of before that read', () => {
+  it('has no time bound if no read was recorded or the data is older than that read', () => {
     expect(lossesOf({}).kept).toHaveProperty('notKnown');
     expect(lossesOf({ servedIndex: 101 }).kept).toHaveProperty('notKnown');
   });
 
-  it('is at least what others were seen to have, and the end of its log that was never confirmed', () => {
+  it("includes entries seen on other members and the survivor's uncommitted log tail", () => {
     const other = node(1, 3, { committed: 0, etcd: 'stopped', remembers: { 1: 130, 2: 125, 7: 900 } });
     const losses = recovery(situation([node(0, 3, { more: 3 }), noData(other), wiped[1]!])).chosen.losses;
     expect(losses.missing).toEqual({ entries: '30', memberId: memberIdOf(1), index: '130', by: 'etcd1' });
@@ -218,7 +218,7 @@ describe('what could be lost', () => {
   });
 });
 
-describe('whatever the disks are', () => {
+describe('for any combination of disks', () => {
   const disk = fc.record({
     etcd: fc.constantFrom('runs' as const, 'stopped' as const),
     committed: fc.integer({ min: 20, max: 60 }),
@@ -232,7 +232,7 @@ describe('whatever the disks are', () => {
     maxLength: 5,
   });
 
-  it('nobody who was recommended knows less than another, no majority of sound disks is given up, no kept moment is beyond the data', () => {
+  it('recovery picks the highest commit index, spares an intact majority and never overstates what is kept', () => {
     fc.assert(
       fc.property(kinds, (all) => {
         const nodes = all.map((each, at) =>
@@ -256,8 +256,8 @@ describe('whatever the disks are', () => {
   });
 });
 
-describe('the screen', () => {
-  it('shows the survivors side by side, what could be lost and what will be done', () => {
+describe('the recovery preview', () => {
+  it('shows the survivors, the potential data loss and the steps', () => {
     const plan = recovery(
       situation(
         [

@@ -24,6 +24,6 @@ it.each([
     /app has the roles \[reader]/,
   ],
   ['is unsafe', on, on, '3.5.5', /becomes inconsistent/],
-])('the plan of a restore in which authentication %s', (_, before, snapshot, version, text) => {
+])('a restore plan has the right warnings if authentication %s', (_, before, snapshot, version, text) => {
   expect(authWarnings(before, snapshot, parseEtcdVersion(version)!).join()).toMatch(text);
 });

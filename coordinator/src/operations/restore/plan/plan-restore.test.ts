@@ -46,7 +46,7 @@ describe('a restore', () => {
     expect(restores(facts({ quotaBytes: GiB })).warnings.join()).toContain('quota set 2GiB');
   });
 
-  it('says what each member has beyond the snapshot, and of whom nobody knows', () => {
+  it('reports the revisions that each member will lose, and members whose revision is unknown', () => {
     expect(restores(facts()).losses).toEqual([
       'the snapshot has 7 keys at revision 100',
       'etcd0 is at revision 120: the 20 newest revisions will be lost',
@@ -55,7 +55,7 @@ describe('a restore', () => {
     ]);
   });
 
-  it('warns where members only have to be started, and not where data is gone, or a majority answers', () => {
+  it('suggests recover only if a majority has data but is not responding', () => {
     const down = linked('etcd1', { revision: undefined });
     const warns = (...nodes: NodeFacts[]) => restores(facts({ nodes })).warnings.join();
     const wiped = linked('etcd2', { revision: undefined, data: { kind: 'none' } });
@@ -64,7 +64,7 @@ describe('a restore', () => {
     expect(warns(linked('etcd0'), down, linked('etcd2'))).toBe('');
   });
 
-  it('is on all nodes but those named, which are told to rejoin', () => {
+  it('requires --without for an unreachable node, which rejoins later', () => {
     const silent: NodeFacts = { name: 'etcd2', kind: 'silent', why: 'no route to etcd2' };
     expect(refuses(replaced(silent))).toMatch(/^no route to etcd2 -> .*--without etcd2/);
     const plan = restores(replaced(silent, { without: ['etcd2'] }));
@@ -73,7 +73,7 @@ describe('a restore', () => {
     expect(plan.warnings.join()).toMatch(/2-member cluster cannot tolerate/);
   });
 
-  it('warns that a majority which is left out may go on acknowledging writes', () => {
+  it('warns that an excluded majority may keep acknowledging writes', () => {
     const plan = restores(facts({ without: ['etcd1', 'etcd2'] }));
     expect(plan.warnings.join()).toMatch(/form a majority: .*may keep acknowledging writes/);
     expect(refuses(facts({ without: ['etcd0', 'etcd1', 'etcd2'] }))).toContain(
@@ -81,7 +81,7 @@ describe('a restore', () => {
     );
   });
 
-  it('leaves out whom an operator has removed', () => {
+  it('excludes nodes that an operator removed', () => {
     expect(restores(facts({ unwanted: ['etcd1'] })).nodes).toEqual(['etcd0', 'etcd2']);
   });
 
@@ -96,23 +96,23 @@ describe('a restore', () => {
       linked('etcd2', { fileSystem: 'other' }),
       /unmounted volume -> .*accept-disk etcd2/s,
     ],
-    ['no room', linked('etcd2', { freeBytes: GiB }), /1\.00 GiB free .* needs 1\.13 GiB/],
+    ['too little disk space', linked('etcd2', { freeBytes: GiB }), /1\.00 GiB free .* needs 1\.13 GiB/],
     [
-      'an agent that was never told what to run',
+      'an agent that was never configured',
       linked('etcd2', { generation: 0 }),
       /never configured -> coordinator bootstrap/,
     ],
-  ])('is refused over %s', (_what, node, words) => {
+  ])('is refused if a node has %s', (_what, node, words) => {
     expect(refuses(replaced(node))).toMatch(words);
   });
 
-  it('of a bare copy of a database has to be asked for', () => {
+  it('of a database copy without a checksum requires --skip-hash-check', () => {
     const snapshot = { ...facts().snapshot, seal: 'none' as const };
     expect(refuses(facts({ snapshot }))).toMatch(/no SHA-256 checksum.*--skip-hash-check/);
     expect(restores(facts({ snapshot, allowNoChecksum: true })).nodes).toHaveLength(3);
   });
 
-  it('raises the revision above all that any member has had, and says whom to stop where it does not', () => {
+  it("raises the revision above every member's, or warns which clients to stop if it goes back", () => {
     const snapshot = { ...facts().snapshot, isKubernetes: true };
     const raised = restores(facts());
     expect(raised).toMatchObject({ bumpRevision: 1_000_000_020, goesBack: false });
@@ -131,7 +131,7 @@ describe('a restore', () => {
     expect(refuses(facts({ bumpRevision: 5, canBump: false }))).toMatch(/omit --bump-revision/);
   });
 
-  it('of an old snapshot once more loses what was written, and not what the first has skipped', () => {
+  it("does not count an earlier restore's revision bump as lost revisions", () => {
     const billion = 1_000_000_000;
     const now = String(billion + 670);
     const revisions = { highest: now, raises: [{ from: '100', to: String(billion + 100) }] };

@@ -25,19 +25,19 @@ const facts = (nodes: readonly UndoNode[], change: Partial<UndoFacts> = {}): Und
 });
 const whole = names.map((name) => node(name));
 
-describe('taking a restore back', () => {
-  it('puts the former data back on every node, and says what was written since', () => {
+describe('undoing a restore', () => {
+  it('restores the previous data on every node and reports the writes that will be lost', () => {
     const plan = planUndo(facts(whole));
     expect(plan).toMatchObject({ kind: 'undo', nodes: names, dataNodes: names });
     expect(plan.kind === 'undo' && plan.losses).toHaveLength(3);
   });
 
-  it('counts a node that was away, and has its former data still', () => {
+  it('counts a node that missed the restore and still has the previous data', () => {
     const away = node('etcd2', { quarantined: null, data: former });
     expect(planUndo(facts([...whole.slice(0, 2), away]))).toMatchObject({ dataNodes: names });
   });
 
-  it('leaves a node that came later to the ordinary repair', () => {
+  it('leaves a node without previous data to rejoin by a normal repair', () => {
     const later = node('etcd2', { quarantined: null });
     expect(planUndo(facts([...whole.slice(0, 2), later]))).toMatchObject({
       nodes: names,
@@ -45,7 +45,7 @@ describe('taking a restore back', () => {
     });
   });
 
-  it('is refused where what was moved aside is gone on too many nodes for a quorum', () => {
+  it('is refused if too few nodes have the quarantined data to form a quorum', () => {
     const gone = [node('etcd1', { quarantined: null }), node('etcd2', { quarantined: null })];
     const plan = planUndo(facts([whole[0]!, ...gone]));
     expect(plan.kind === 'refuse' && plan.refusals[0]!.what).toMatch(
@@ -53,7 +53,7 @@ describe('taking a restore back', () => {
     );
   });
 
-  it('does not count what a repair had begun, which may have no vote', () => {
+  it("does not count data from an unfinished repair toward the quorum, because it may be a learner's", () => {
     const begun = node('etcd0', { repairing: true });
     expect(planUndo(facts([begun, ...whole.slice(1)]))).toMatchObject({ kind: 'undo', dataNodes: names });
     const plan = planUndo(facts([begun, whole[1]!, node('etcd2', { quarantined: null })]));
@@ -62,7 +62,7 @@ describe('taking a restore back', () => {
     );
   });
 
-  it('is refused over a silent agent that is not named, and over an unmounted volume', () => {
+  it('is refused for an unreachable agent not named in --without, or an unmounted volume', () => {
     const silent: UndoNode = { name: 'etcd2', kind: 'silent', why: 'no route' };
     expect(planUndo(facts([...whole.slice(0, 2), silent])).kind).toBe('refuse');
     expect(planUndo(facts([...whole.slice(0, 2), silent], { without: ['etcd2'] })).kind).toBe('undo');
@@ -71,26 +71,26 @@ describe('taking a restore back', () => {
     );
   });
 
-  describe('so that no client sees a revision twice', () => {
+  describe('keeping revisions monotonic', () => {
     const logged = ['7', '9', '8'].map((index, at) => node(names[at]!, { log: { term: '2', index } }));
 
-    it('restores the data whose log goes furthest, with its revision raised', () => {
+    it('restores the data with the most recent log and raises its revision', () => {
       const plan = planUndo(facts(logged));
       expect(plan).toMatchObject({ source: 'etcd1', goesBack: false });
       expect(plan.kind === 'undo' && plan.steps.join()).toMatch(/raise the revision/);
     });
 
     it.each<[string, readonly UndoNode[], Partial<UndoFacts>]>([
-      ['etcd cannot raise it', logged, { canBump: false }],
+      ['etcd cannot bump the revision', logged, { canBump: false }],
       ['the restore returned to an older etcd', logged, { switchesTo: '3.5.30' }],
       ['agents are older', whole, {}],
       ['the logs of a majority are not known', [logged[0]!, ...whole.slice(1)], {}],
-      ['data is being put back already', logged, { unfinished: true, begun: true }],
-    ])('says that it goes back where %s', (_, nodes, change) => {
+      ['an undo has already started', logged, { unfinished: true, begun: true }],
+    ])('reports that the revision goes back if %s', (_, nodes, change) => {
       expect(planUndo(facts(nodes, change))).toMatchObject({ source: undefined, goesBack: true });
     });
 
-    it('never puts back data that lists the members at old addresses', () => {
+    it('never reuses data that lists the members at old addresses, and restores from it instead', () => {
       expect(planUndo(facts(logged, { moved: true, canBump: false }))).toMatchObject({
         source: 'etcd1',
         goesBack: true,
@@ -98,7 +98,7 @@ describe('taking a restore back', () => {
       expect(planUndo(facts(whole, { moved: true })).kind).toBe('refuse');
     });
 
-    it('puts data back as it was where the restore has never served', () => {
+    it('returns the data unchanged if the restored cluster has never served requests', () => {
       const half = [...logged.slice(0, 2), node('etcd2', { quarantined: null, data: former })];
       expect(planUndo(facts(half, { unfinished: true }))).toMatchObject({
         source: undefined,

@@ -4,7 +4,7 @@ import { changesSince, requiredRevisionBump, revisionsAfter, revisionsNow } from
 const billion = 1_000_000_000;
 
 describe('revisions across restores', () => {
-  it('a snapshot goes on above all that any member has had, however often it is restored', () => {
+  it('each repeated restore continues above the highest revision of any member', () => {
     let revisions = revisionsNow(['1437', '1436'], undefined, 0);
     let highest = 1437;
     for (let restores = 0; restores < 3; restores += 1) {
@@ -15,19 +15,19 @@ describe('revisions across restores', () => {
     }
   });
 
-  it('the highest is remembered where members had to go back', () => {
+  it('the highest revision is remembered after the members go back to a lower one', () => {
     const remembered = { highest: String(3 * billion), raises: [] };
     expect(revisionsNow(['1437'], remembered, 1).highest).toBe(String(3 * billion));
   });
 
-  it('the last restore counts where all data is gone since, and nobody tells a revision', () => {
+  it("the last restore's bump is respected even if no member reports a revision", () => {
     const first = revisionsAfter(revisionsNow(['1437'], undefined, 0), '1400', billion);
     const { highest } = revisionsNow([], first, 1);
     // Clients have seen a few thousand writes since that restore.
     expect(1400 + requiredRevisionBump(highest, '1400')).toBeGreaterThan(1400 + billion + 5_000);
   });
 
-  it('what is lost is what was written, and not what a restore has skipped', () => {
+  it('lost revisions count writes, not the revisions that a restore skipped', () => {
     const first = revisionsAfter(revisionsNow(['600'], undefined, 0), '500', billion);
     expect(first.raises).toEqual([{ from: '500', to: String(billion + 500) }]);
     const now = String(billion + 1070);
@@ -39,7 +39,7 @@ describe('revisions across restores', () => {
     expect(changesSince(now, '590', first)).toBe(570n);
   });
 
-  it('so it is after a restore that was taken back, whose data is of the restore before', () => {
+  it('lost revisions are counted correctly after a restore is undone', () => {
     let revisions = revisionsNow(['12'], undefined, 0);
     let now = 12n;
     /** Simulates restoring a snapshot at revision `from`, followed by 10 writes. */
@@ -56,7 +56,7 @@ describe('revisions across restores', () => {
     expect(changesSince(String(now), '7', revisions)).toBe(23n);
   });
 
-  it('of a restore that nobody has noted the raise is known all the same', () => {
+  it('the bump of a restore is inferred if it was not recorded', () => {
     const revisions = revisionsNow([String(billion + 1140)], undefined, 1);
     expect(BigInt(revisions.highest)).toBeGreaterThan(BigInt(2 * billion));
     expect(changesSince(String(billion + 1140), '570', revisions)).toBe(570n);

@@ -27,7 +27,7 @@ const facts = (more: Partial<RenewalFacts> = {}): RenewalFacts => ({
 });
 const nothing = { authorities: [], operator: false, coordinator: false, agents: [], members: [] };
 
-test('nothing is made anew in the first two thirds of its life, unless all of it is asked for', () => {
+test('nothing is renewed in the first two thirds of its lifetime, unless a full renewal is requested', () => {
   expect(planRenewal(facts(), false, now)).toEqual(nothing);
   expect(planRenewal(facts(), true, now)).toEqual({
     ...{ authorities: [], operator: true, coordinator: true },
@@ -35,12 +35,12 @@ test('nothing is made anew in the first two thirds of its life, unless all of it
   });
 });
 
-test('what is past that is made anew, and nothing else', () => {
+test('only certificates in the last third of their lifetime are renewed', () => {
   const nodes = [node('n1', { peer: life(365, 100) }), node('n2', { agent: life(3_650, 1_000) })];
   expect(planRenewal(facts({ nodes }), false, now)).toEqual({ ...nothing, members: ['n1'], agents: ['n2'] });
 });
 
-test('a CA that ends with what it has signed is renewed with it, and every node gets it', () => {
+test('an expiring CA is renewed along with a certificate that it signs, and sent to every node', () => {
   const etcd = { life: life(365, 100), known, signsForMs: 365 * dayMs };
   const nodes = ['n1', 'n2'].map((name) => node(name, { authorities: { etcd: ca('present', 365, 100) } }));
   const changed = { authorities: { ...authorities, etcd }, nodes };
@@ -51,13 +51,13 @@ test('a CA that ends with what it has signed is renewed with it, and every node 
   });
 });
 
-test('a CA that lives shorter than what it signs is not renewed each time', () => {
+test('a CA whose lifetime is shorter than that of its certificates is not renewed on every run', () => {
   const etcd = { life: life(365, 360), known, signsForMs: 3_650 * dayMs };
   const seen = facts({ authorities: { ...authorities, etcd }, nodes: [] });
   expect(planRenewal(seen, true, now).authorities).toEqual([]);
 });
 
-test('a node that missed a renewed CA gets it, and one that does not tell is left alone', () => {
+test('a node that missed a CA renewal is updated, and a node that reports no CA is skipped', () => {
   const nodes = [
     node('n1', { authorities: { etcd: ca('older', 365, 20) } }),
     node('n2', { authorities: {} }),
@@ -66,12 +66,12 @@ test('a node that missed a renewed CA gets it, and one that does not tell is lef
   expect(nodesAhead(facts({ nodes }))).toEqual([]);
 });
 
-test('an etcd that was started with a CA that has ended since is seen to', () => {
+test('a member is included if its running etcd was started with a CA that has since expired', () => {
   const nodes = [node('n1', { inUse: [life(365, 0)] }), node('n2', { inUse: [life(365, 1)] })];
   expect(planRenewal(facts({ nodes }), false, now)).toEqual({ ...nothing, members: ['n1'] });
 });
 
-test('a CA that another copy of the state has made is newer; one that this state knows is not, whenever it was made', () => {
+test('a node is ahead of the state directory only if it has a newer CA that the state does not know', () => {
   const nodes = [
     node('n1', { authorities: { peer: ca('former', 730, 729) } }),
     node('n2', { authorities: { peer: ca('other', 730, 729) } }),
@@ -83,7 +83,7 @@ test('a CA that another copy of the state has made is newer; one that this state
   });
 });
 
-test('what a former CA between has signed is made anew', () => {
+test('certificates signed by a previous intermediate CA are reissued', () => {
   const etcd = { ...authorities.etcd, follower: 'new' };
   const nodes = [
     node('n1', { etcd: { ...life(365, 360), follower: 'former' } }),
