@@ -1,4 +1,4 @@
-/** The agent's own code as the simulated world uses it, with the types that come out of it. */
+/** Re-exports the agent code and types that the simulator uses. */
 import { agentCore } from '@etcd-agent/agent';
 
 export type {

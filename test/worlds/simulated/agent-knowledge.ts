@@ -1,44 +1,45 @@
 /**
- * What the agents of a run must know by now of where each member was, and whom each of them can ask: by that a start on a disk
- * that was rolled back is judged. Seen from outside, whatever the agents themselves believe.
+ * Tracks the raft positions that each agent must have recorded by now, and which peers it can reach. The invariants use
+ * this to judge a start on a rolled-back disk. It is derived from the simulation, independently of the agents' own
+ * state.
  */
 import type { MemberId } from '@etcd-agent/etcd';
 import type { SimCluster } from './sim-cluster.js';
 
 /**
- * A place that an agent could see for so many seconds is on its disk, and told to others, by then, whatever happens to the
- * agent.
+ * After a position has been visible to an agent for this many seconds, the agent has persisted it and reports it to its
+ * peers, whatever happens to the agent.
  */
 const settledLooks = 30;
-/** An agent that could be heard for this long was heard. */
+/** An agent that was reachable for this long counts as having responded. */
 const heardMsMin = 10_000;
-/** An agent may act on the answer of one that has ended since. */
+/** An agent may act on a response of this age, even if the sender has since exited. */
 const answerMsMax = 6_000;
 
 interface Asked {
-  /** Since when enough other agents can be asked. */
+  /** Since when enough other agents have been reachable. */
   readonly sinceMs: number | undefined;
-  /** The same where an absence that an agent may not have noticed does not count. */
+  /** Like `sinceMs`, but ignores gaps too short for the agent to notice. */
   readonly firstMs: number;
-  /** When they last could. */
+  /** When enough agents were last reachable. */
   readonly answeredMs: number;
-  /** When they last could for long enough, or this one did not run: it asks anew then. */
+  /** When they were last reachable for `heardMsMin`, or this agent was last down. Its wait restarts then. */
   readonly lastMs: number;
 }
 
-/** How many answers are enough: one, or so many that one is of a node in every quorum that the one who asks could be part of. */
+/** The number of responses required: one, or enough to intersect every quorum that could include the asking node. */
 type Enough = 'one' | 'anyQuorum';
 
 export class AgentKnowledge {
-  /** By agent and member: places in the log. */
+  /** Log positions, keyed by agent and member. */
   readonly #seen = new Map<string, { settled: number; pending: number; looks: number }>();
   readonly #rollBacks = new Map<string, number>();
-  /** By what is enough, and host. */
+  /** Keyed by response threshold and host. */
   readonly #asked = new Map<string, Asked>();
 
   constructor(private readonly cluster: SimCluster) {}
 
-  /** Another agent that can be asked and has seen the member beyond this index of its log, and where. */
+  /** Finds a reachable peer agent that has observed the member beyond `index`, and returns the index it observed. */
   knower(
     node: string,
     id: MemberId,
@@ -50,8 +51,8 @@ export class AgentKnowledge {
   }
 
   /**
-   * For how long the agent of this host has asked and not heard so many others that one of them must know, milliseconds; undefined:
-   * it may have heard them. And for how long it has heard one of them, at least.
+   * Returns how long this host's agent has lacked enough responses to intersect every quorum, and how long it has had
+   * at least one response. Returns undefined if it may have received enough.
    */
   unheardMs(node: string): { readonly forMs: number; readonly oneForMs: number } | undefined {
     this.seeWhoAnswers();
@@ -62,7 +63,7 @@ export class AgentKnowledge {
     return { forMs: nowMs - quorum!.lastMs, oneForMs: hearsOne ? nowMs - one!.firstMs : 0 };
   }
 
-  /** Looked at every second. */
+  /** Called every second. */
   seePositions(): void {
     const { cluster } = this;
     for (const node of cluster.nodes) this.#forgetWithItsDisk(node);
@@ -81,7 +82,7 @@ export class AgentKnowledge {
     }
   }
 
-  /** Looked at every second, and before each fault. */
+  /** Called every second and before each fault. */
   seeWhoAnswers(): void {
     const { nodes } = this.cluster;
     for (const node of nodes) {
@@ -112,7 +113,7 @@ export class AgentKnowledge {
     });
   }
 
-  /** An agent whose whole disk is an older one has forgotten what it saw since. */
+  /** Rolling back a host's whole disk also discards the positions that its agent has recorded since. */
   #forgetWithItsDisk(node: string): void {
     const { rollBacks } = this.cluster.host(node).disk;
     if ((this.#rollBacks.get(node) ?? 0) === rollBacks) return;
@@ -120,7 +121,7 @@ export class AgentKnowledge {
     for (const key of [...this.#seen.keys()]) if (key.startsWith(`${node} `)) this.#seen.delete(key);
   }
 
-  /** Hosts whose agents this one can ask. */
+  /** The hosts whose agents this node can reach. */
   #answering(node: string): readonly string[] {
     const { nodes, network } = this.cluster;
     return nodes.filter(

@@ -1,6 +1,6 @@
 /**
- * Chance that comes from a seed: the same seed gives the same run. Every part of the world draws from a stream of its
- * own, so that one more draw in one part does not change what the others get.
+ * A seeded random number generator: the same seed gives the same run. Each simulator component has its own stream, so
+ * an extra draw in one component does not affect the others.
  */
 
 export class SimChance {
@@ -17,27 +17,26 @@ export class SimChance {
     for (let round = 0; round < 12; round++) this.#next();
   }
 
-  /** A generator of its own, the same for the same name whatever was drawn before. */
+  /** Returns an independent generator that depends only on the seed and `name`, not on earlier draws. */
   stream(name: string): SimChance {
     return new SimChance(`${this.seed}/${name}`);
   }
 
-  /** At least 0, less than 1. */
+  /** Returns a number in [0, 1). */
   fraction(): number {
     return this.#next() / 0x1_0000_0000;
   }
 
-  /** A whole number from `least` to `most`, both included. */
+  /** Returns an integer from `least` to `most`, inclusive. */
   int(least: number, most: number): number {
     return least + Math.floor(this.fraction() * (most - least + 1));
   }
 
-  /** Between `least` and `most`. */
   between(least: number, most: number): number {
     return least + this.fraction() * (most - least);
   }
 
-  /** True with that probability. */
+  /** Returns true with the given probability. */
   happens(probability: number): boolean {
     return this.fraction() < probability;
   }
@@ -52,7 +51,6 @@ export class SimChance {
     return items.map(() => left.splice(this.int(0, left.length - 1), 1)[0]!);
   }
 
-  /** So many random hex digits. */
   hex(digits: number): string {
     let text = '';
     while (text.length < digits) text += this.#next().toString(16).padStart(8, '0');
@@ -76,7 +74,7 @@ export class SimChance {
   }
 }
 
-/** Numbers that depend on every character of the text. */
+/** Returns a generator of seed values that depend on every character of `text`. */
 function mixed(text: string): () => number {
   let state = 0x9e3779b9;
   for (let at = 0; at < text.length; at++) {

@@ -1,6 +1,6 @@
 /**
- * Classic bugs of changing a running cluster, each as the replacement of one part of healing or of the coordinator's engine: seeds in
- * which an operator changes the cluster show them.
+ * Planted bugs in changing a running cluster. Each replaces one part of the healing logic or of the coordinator's
+ * engine. Seeds in which an operator changes the cluster detect them.
  */
 import { lying } from './plants.js';
 import type { ClusterOptions } from './sim-cluster.js';
@@ -8,12 +8,12 @@ import type { ClusterOptions } from './sim-cluster.js';
 export type Planted = Pick<ClusterOptions, 'parts' | 'engine'>;
 
 export const changePlants: Readonly<Record<string, Planted>> = {
-  /** Versions: what this member's own etcd can do, the others can. */
+  /** Versions: assumes that all members support the features of the local etcd. */
   learnersForOldMembers: {
     parts: lying((observed) => ({ ...observed, me: { ...observed.me, learners: true } })),
   },
 
-  /** Addresses: a member that is not where the list says is down. */
+  /** Addresses: treats a member that is not at its listed address as down. */
   formerPlaceForgotten: {
     parts: lying((observed) => {
       const { cluster } = observed;
@@ -27,7 +27,7 @@ export const changePlants: Readonly<Record<string, Planted>> = {
     }),
   },
 
-  /** Joins: a new node takes the place of a member that lives. */
+  /** Joins: a new node replaces a live member. */
   livePlaceTaken: {
     engine: ({ withNodes }) => ({
       withNodes: (record, nodes, added) => {

@@ -1,16 +1,19 @@
-/** A round in which an operator changes the running cluster, while members are lost and repaired, and hosts, agents and commands fail. */
+/**
+ * A round in which an operator changes the running cluster while members are lost and repaired, and hosts, agents and
+ * commands fail.
+ */
 import type { Fault, Target, TimedFault } from '../../scenarios/scenario.js';
 import type { SimChance } from './chance.js';
 import type { Round } from './schedule.js';
 
-/** Where an upgrade leads from each version that is simulated. */
+/** The upgrade target of each simulated version. */
 const next: Readonly<Record<string, string>> = {
   '3.3.25': '3.4.23',
   '3.4.23': '3.5.30',
   '3.5.16': '3.5.30',
   '3.5.30': '3.6.18',
 };
-/** A change that nothing disturbs is over by then. */
+/** Upper bound on the duration of a change without faults. */
 const changeMs = 12_000;
 
 export function changeRound(chance: SimChance, names: readonly Target[], version: string): Round {
@@ -30,12 +33,13 @@ export function changeRound(chance: SimChance, names: readonly Target[], version
       disturb(chance, names, beginMs + chance.between(0, changeMs), at);
     beginMs += chance.between(0, 2 * changeMs);
   }
-  // A tool for settings goes over the hosts meanwhile.
+  // A configuration management tool runs on the hosts at the same time.
   const tool = chance.stream('tool');
   for (const kind of ['stopByHand', 'loseConf'] as const)
     if (tool.happens(0.2)) at(tool.between(0, 2 * changeMs), { kind, on: tool.pick(names) });
   const lossMs = chance.between(0, changeMs);
-  // Without learners a new member votes before it has come: of four, two are missing then.
+  // Without learners, a new member counts as a voter before it starts, so losing another member would leave two of four
+  // down.
   const votesEarly =
     version.startsWith('3.3.') &&
     faults.some(({ fault }) => fault.kind === 'addNode' || fault.kind === 'replaceNode');

@@ -4,7 +4,7 @@ import { SimClock } from './clock.js';
 
 const awake = { deliver: (resume: () => void) => resume() };
 
-it('fires by time, then by order, and does everything that promises can do in between', async () => {
+it('fires events by time, then by creation order, and drains microtasks between events', async () => {
   const clock = new SimClock();
   const seen: string[] = [];
   const note = (text: string) => seen.push(`${clock.nowMs} ${text}`);
@@ -32,7 +32,7 @@ it('fires by time, then by order, and does everything that promises can do in be
   ]);
 });
 
-it('stops at the moment at which something became true', async () => {
+it('runUntilDone stops at the event that satisfies the condition', async () => {
   const clock = new SimClock();
   let count = 0;
   for (let at = 1; at <= 5; at++) clock.at(at * 10, () => count++);
@@ -41,7 +41,7 @@ it('stops at the moment at which something became true', async () => {
   expect(await clock.runUntilDone(() => count === 9, 1_000)).toBe(false);
 });
 
-it('ends a sleep by its signal, with the reason', async () => {
+it('rejects an aborted sleep with the abort reason', async () => {
   const clock = new SimClock();
   const stop = new AbortController();
   const sleep = clock.forProcess(awake).sleep(1_000, stop.signal);
@@ -52,7 +52,7 @@ it('ends a sleep by its signal, with the reason', async () => {
   await expect(clock.forProcess(awake).sleep(1, stop.signal)).rejects.toBe('enough');
 });
 
-it('never wakes whoever takes no answers', async () => {
+it('never wakes a process that drops its callbacks', async () => {
   const clock = new SimClock();
   let woken = false;
   void clock
@@ -65,14 +65,14 @@ it('never wakes whoever takes no answers', async () => {
   expect(woken).toBe(false);
 });
 
-it('shows every host a wall clock of its own, and one time for durations', () => {
+it('skews the wall clock per host but shares the monotonic clock', () => {
   const clock = new SimClock();
   const [right, fast] = [clock.forProcess(awake), clock.forProcess(awake, 60_000)];
   expect(fast.now().getTime() - right.now().getTime()).toBe(60_000);
   expect(fast.monotonicMs()).toBe(right.monotonicMs());
 });
 
-it('gives the same chance for the same seed, and each stream its own', () => {
+it('draws the same random numbers for the same seed and stream, and different ones otherwise', () => {
   const draw = (chance: SimChance) => Array.from({ length: 5 }, () => chance.int(0, 1_000_000));
   const faults = draw(new SimChance('seed').stream('faults'));
   const drawnFrom = new SimChance('seed');
@@ -85,7 +85,7 @@ it('gives the same chance for the same seed, and each stream its own', () => {
   );
 });
 
-it('spreads evenly', () => {
+it('draws uniformly distributed integers', () => {
   const chance = new SimChance('even');
   const counts = Array.from({ length: 10 }, () => 0);
   for (let at = 0; at < 10_000; at++) counts[chance.int(0, 9)]! += 1;

@@ -1,15 +1,15 @@
 /**
- * Simulated time: a queue of events that is worked off in a fixed order, by time and then by when they were made. Between
- * two events everything that production code can do without waiting is done, so that a run is the same every time.
+ * Simulated time: an event queue ordered by time, then by creation. Between two events, production code runs until it
+ * blocks, which makes every run deterministic.
  */
 import type { Clock } from '@etcd-agent/platform';
 
-/** Whoever waits: gets its answers when it can take them, or never. */
+/** A waiting process. It runs each callback when it is able to, or never. */
 export interface Waiter {
   deliver(resume: () => void): void;
 }
 
-/** The wall clock at the beginning of every run. */
+/** The wall-clock time at the start of every run. */
 export const epochMs = Date.UTC(2026, 0, 5, 8, 0, 0);
 
 interface Event {
@@ -20,7 +20,7 @@ interface Event {
   readonly loud: boolean;
 }
 
-/** Takes an event back; without effect once it has fired. */
+/** Cancels an event. Has no effect once the event has fired. */
 export type Cancel = () => void;
 
 export class SimClock {
@@ -33,7 +33,7 @@ export class SimClock {
     return this.#nowMs;
   }
 
-  /** Fires at that time, or as the next thing where it has passed. */
+  /** Fires at `ms`, or next if that time has passed. */
   at(ms: number, fire: () => void): Cancel {
     return this.#push(ms, fire, true);
   }
@@ -43,15 +43,15 @@ export class SimClock {
   }
 
   /**
-   * Like {@link after}, for what goes on inside a model: `fire` must not resume production code, neither by settling
-   * a promise that it awaits nor by calling it. So nothing has to be awaited afterwards, which is what makes a run
-   * cheap. Where such an event turns out to have an effect outside, it makes that effect with {@link at}.
+   * Like {@link after}, for events internal to a model. `fire` must not resume production code, either by settling a
+   * promise that it awaits or by calling it. The clock can then skip draining microtasks, which keeps runs fast. If
+   * such an event has an external effect, it must schedule that effect with {@link at}.
    */
   quietlyAfter(ms: number, fire: () => void): Cancel {
     return this.#push(this.#nowMs + ms, fire, false);
   }
 
-  /** Works off everything up to that time, which it then is. Rejects with what an event threw. */
+  /** Runs all events up to `ms` and advances the clock to `ms`. Rejects if an event throws. */
   async runUntil(ms: number): Promise<void> {
     await settled();
     for (;;) {
@@ -62,7 +62,7 @@ export class SimClock {
     this.#nowMs = Math.max(this.#nowMs, ms);
   }
 
-  /** Works off events until `done`, at the latest at `endMs`. Returns whether it became so. */
+  /** Runs events until `done()` is true or `endMs` is reached. Returns `done()`. */
   async runUntilDone(done: () => boolean, endMs: number): Promise<boolean> {
     await settled();
     while (!done()) {
@@ -73,7 +73,7 @@ export class SimClock {
     return done();
   }
 
-  /** The clock of one host, as one process on it sees it; `skewMs` is how far its wall clock is off. */
+  /** Returns a host's clock as one process sees it. `skewMs` is the wall-clock offset. */
   forProcess(process: Waiter, skewMs = 0): Clock {
     return {
       now: () => new Date(epochMs + this.#nowMs + skewMs),
@@ -121,7 +121,7 @@ export class SimClock {
   }
 }
 
-/** Everything that promises can do by themselves is done when the next turn of the event loop comes. */
+/** All microtasks have run by the next turn of the event loop. */
 function settled(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

@@ -1,4 +1,4 @@
-/** The coordinator's own code as the simulated world uses it, with the types that come out of it. */
+/** Re-exports the coordinator code and types that the simulator uses. */
 import { rolling } from '@etcd-agent/coordinator';
 
 export type { ClusterState, MemberState, NodeLink } from '@etcd-agent/coordinator';

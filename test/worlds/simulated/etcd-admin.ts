@@ -1,6 +1,6 @@
 /**
- * {@link EtcdAdmin} over the simulated network: what a client of one endpoint sees, with everything that can come between
- * the two. What the asked member does with a call is in etcd-service.ts.
+ * {@link EtcdAdmin} over the simulated network: a client of one endpoint, subject to delays, partitions and dropped
+ * connections. The server side is in etcd-service.ts.
  */
 import { type Alarm, type EtcdAdmin, EtcdError, type MaintenanceClient, type Member } from '@etcd-agent/etcd';
 import type { Refusal } from './etcd-apply.js';
@@ -8,7 +8,7 @@ import type { SimEtcd } from './etcd-process.js';
 import * as service from './etcd-service.js';
 import type { EtcdWorld } from './etcd-world.js';
 
-/** etcd's own limit for one request, where the client waits longer. */
+/** etcd's server-side request timeout, which applies if the client's deadline is longer. */
 const serverMsMax = 7_000;
 
 export interface ClientPlace {
@@ -27,7 +27,7 @@ export function simulatedAdmin(world: EtcdWorld, connection: ClientPlace): SimAd
   const { endpoint, node, deliver } = connection;
   const host = world.hostOf(endpoint);
   let closed = false;
-  /** The process that the connection leads to. */
+  /** The PID of the connected server. */
   let connectedTo: number | undefined;
 
   function call<T>(run: service.Call<T>, waitMs = Math.min(connection.deadlineMs, serverMsMax)): Promise<T> {
@@ -44,7 +44,7 @@ export function simulatedAdmin(world: EtcdWorld, connection: ClientPlace): SimAd
       };
       const fail = ({ kind, message }: Refusal) =>
         settle(() => reject(new EtcdError(kind, endpoint, message)));
-      /** The way back: what is sent while the network is cut is lost. */
+      /** Sends the response. It is lost if the network is partitioned. */
       const back = (act: () => void) => {
         if (!settled && network.reach(host, node)) clock.after(network.delayMs(host, node), act);
       };

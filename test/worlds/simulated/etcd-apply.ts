@@ -1,6 +1,6 @@
 /**
- * What one committed entry does to what a simulated etcd has applied, and what whoever proposed it is told. Every member
- * comes to the same outcome from the same log; the checks that look at the network are in etcd-rules.ts.
+ * Applies one committed entry to a simulated etcd's state and returns the outcome for the proposer. The same log gives
+ * the same outcome on every member. Checks that depend on the network are in etcd-rules.ts.
  */
 import type { EtcdErrorKind, MemberId } from '@etcd-agent/etcd';
 import type { AppliedState, Command, MemberRow, StoredValue } from './etcd-disk.js';
@@ -17,7 +17,7 @@ export type Outcome =
   | { readonly kind: 'busy'; readonly owner: string }
   | { readonly kind: 'refused'; readonly refusal: Refusal };
 
-/** A server takes no second learner. */
+/** etcd rejects a second learner. */
 const learnersMax = 1;
 
 export function newState(): AppliedState {
@@ -34,7 +34,7 @@ export function newState(): AppliedState {
   };
 }
 
-/** Changes `state` by one command; a refused one changes nothing. */
+/** Applies one command to `state`. A rejected command changes nothing. */
 export function apply(state: AppliedState, command: Command): Outcome {
   switch (command.kind) {
     case 'restored': {
@@ -103,7 +103,7 @@ export function apply(state: AppliedState, command: Command): Outcome {
   }
 }
 
-/** Whether the command changes who the members are. Only one of these is under way at a time. */
+/** Whether the command is a membership change. Only one can be pending at a time. */
 export function changesMembers(command: Command): boolean {
   return ['add', 'remove', 'promote', 'update'].includes(command.kind);
 }

@@ -1,4 +1,4 @@
-/** For tests of the model: a cluster of simulated etcds without agents, and a hand for each member. */
+/** A cluster of simulated etcds without agents, with a handle for each member. Used to test the model itself. */
 import type { EtcdAdmin, Member, MemberId } from '@etcd-agent/etcd';
 import type { ExitCause } from '@etcd-agent/platform';
 import { SimChance } from './chance.js';
@@ -54,7 +54,7 @@ export class ModelCluster {
   readonly model: EtcdModel;
   readonly members: ModelMember[] = [];
   readonly starts: EtcdStart[] = [];
-  /** Entries that were committed where others had been. */
+  /** Committed entries that were overwritten by other entries. */
   readonly lost: LogEntry[] = [];
 
   constructor(seed: string, version: string, size: number) {
@@ -77,7 +77,7 @@ export class ModelCluster {
     for (const node of nodes) this.members.push(new ModelMember(this.model, node, confOf(node, nodes)));
   }
 
-  /** A cluster that has elected its leader and serves. */
+  /** Returns a cluster that has elected a leader and serves clients. */
   static async started(seed: string, version = '3.5.30', size = 3): Promise<ModelCluster> {
     const cluster = new ModelCluster(seed, version, size);
     for (const member of cluster.members) member.start({ initialClusterState: 'new' });
@@ -85,7 +85,7 @@ export class ModelCluster {
     return cluster;
   }
 
-  /** A member that no conf knows yet. */
+  /** Creates a node that is not in any other member's configuration yet. */
   addNode(node: string): ModelMember {
     const member = new ModelMember(this.model, node, confOf(node, [node]));
     this.members.push(member);
@@ -98,12 +98,12 @@ export class ModelCluster {
       throw new Error('the members are not ready within 30 s');
   }
 
-  /** Lets time pass. */
+  /** Advances simulated time. */
   wait(ms: number): Promise<void> {
     return this.clock.runUntil(this.clock.nowMs + ms);
   }
 
-  /** Lets time pass until the call is answered; rejects with its error. */
+  /** Advances simulated time until the call settles, and returns its result. */
   async call<T>(promise: Promise<T>): Promise<T> {
     let settled = false;
     const done = () => {
@@ -115,7 +115,7 @@ export class ModelCluster {
     return promise;
   }
 
-  /** The kind of a call's failure, or 'ok'. */
+  /** Returns the error kind of a failed call, or 'ok'. */
   async kindOf(promise: Promise<unknown>): Promise<string> {
     return this.call(
       promise.then(
@@ -136,7 +136,7 @@ export class ModelCluster {
     return this.members.filter((member) => member !== leader && member.process?.running === true);
   }
 
-  /** Adds `member` through `through`, as the reply tells, until it is accepted. */
+  /** Adds `member` via `through`, retrying until it is accepted, and configures `member` from the reply. */
   async add(through: ModelMember, member: ModelMember, role: Member['role']): Promise<MemberId> {
     for (let tries = 0; ; tries++) {
       try {
@@ -151,7 +151,7 @@ export class ModelCluster {
   }
 }
 
-/** `initial-cluster` from the reply of an add: what has not started has no name yet. */
+/** Builds `initial-cluster` from a member add reply, in which the unstarted member has no name yet. */
 function clusterFrom(members: readonly Member[], newcomer: string): EtcdConf['initialCluster'] {
   return members.map(({ name, peerURLs }) => ({ name: name === '' ? newcomer : name, peerURLs }));
 }

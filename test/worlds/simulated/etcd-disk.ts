@@ -1,7 +1,7 @@
 /**
- * What one simulated etcd keeps in its data dir: raft's log and hard state, and what has been applied of it. Plain data:
- * taking it away, putting an older copy back or damaging it is how the world hurts an etcd. How entries are applied is
- * in etcd-apply.ts; the bytes that production code reads of it are made in etcd-wal.ts.
+ * The data directory of one simulated etcd: the raft log, the hard state and the applied state. It is plain data, and
+ * faults delete it, damage it or restore an older copy. etcd-apply.ts applies entries, and etcd-wal.ts generates the
+ * bytes that production code reads.
  */
 import type { ClusterId, Member, MemberId } from '@etcd-agent/etcd';
 
@@ -10,11 +10,14 @@ import type { WrittenWal } from './etcd-wal.js';
 
 export { encodeWal } from './etcd-wal.js';
 
-/** One change, as it is written to the log. */
+/** The payload of one log entry. */
 export type Command =
-  /** What the log of a restored cluster begins with: whoever joins it later has the keys of the snapshot by it, as by a raft snapshot. */
+  /**
+   * The first entry of a restored cluster. It gives members that join later the snapshot's keys, as a raft snapshot
+   * would.
+   */
   | { readonly kind: 'restored'; readonly snapshot: EtcdSnapshot }
-  /** What a new leader begins with. */
+  /** The empty entry that a new leader appends. */
   | { readonly kind: 'nothing' }
   /** `bytes` is the size that the value is assumed to have. */
   | { readonly kind: 'put'; readonly key: string; readonly value: string; readonly bytes?: number }
@@ -29,7 +32,7 @@ export type Command =
     }
   | { readonly kind: 'revoke'; readonly lease: string }
   | { readonly kind: 'alarm'; readonly on: boolean; readonly memberId: MemberId; readonly type: AlarmType }
-  /** A started member makes its name and client URLs known. */
+  /** A started member publishes its name and client URLs. */
   | {
       readonly kind: 'publish';
       readonly memberId: MemberId;
@@ -47,11 +50,11 @@ export interface LogEntry {
   readonly term: number;
   readonly index: number;
   readonly command: Command;
-  /** Whoever waits for its outcome: unique to one proposal. */
+  /** Identifies the proposal, so that its proposer receives the outcome. */
   readonly request?: string;
 }
 
-/** A member as the list has it. */
+/** An entry of the member list. */
 export type MemberRow = Omit<Member, 'started'>;
 
 export interface StoredValue {
@@ -60,13 +63,13 @@ export interface StoredValue {
   readonly bytes?: number;
 }
 
-/** What has been applied of the log. */
+/** The state that results from the applied log entries. */
 export interface AppliedState {
   index: number;
   /** The store's revision. */
   revision: number;
   members: readonly MemberRow[];
-  /** Ids that have been removed; none of them is ever taken back. */
+  /** Removed member IDs. They are never accepted again. */
   removed: readonly MemberId[];
   alarms: readonly { readonly memberId: MemberId; readonly type: AlarmType }[];
   store: Map<string, StoredValue>;
@@ -76,7 +79,7 @@ export interface AppliedState {
   space: Space;
 }
 
-/** What a snapshot has of it. Never changed. */
+/** The part of the applied state that a snapshot contains. Immutable. */
 export type EtcdSnapshot = Readonly<
   Pick<AppliedState, 'revision' | 'alarms' | 'store' | 'leases' | 'hashes' | 'space'>
 >;
@@ -84,13 +87,13 @@ export type EtcdSnapshot = Readonly<
 export interface EtcdDisk {
   readonly clusterId: ClusterId;
   readonly memberId: MemberId;
-  /** The entry with index n stands at n - 1. */
+  /** The entry with index n is at position n - 1. */
   log: LogEntry[];
   hardState: { term: number; vote: MemberId | undefined; commit: number };
   applied: AppliedState;
-  /** Set: a start ends at once, like this. */
+  /** If set, etcd exits this way immediately at startup. */
   damage?: Damage;
-  /** The bytes of its WAL as they were read last; replaced, never changed. */
+  /** The WAL bytes as of the last read. Replaced, never mutated. */
   written?: WrittenWal;
 }
 
@@ -99,7 +102,7 @@ export interface Damage {
   readonly lastWords: string;
 }
 
-/** Damages that etcd finds when it starts, with its own words. */
+/** Kinds of damage that etcd detects at startup, with its real log lines. */
 export const damages = {
   walChecksum: {
     exitCode: 1,
@@ -125,7 +128,7 @@ export function lastOf(disk: EtcdDisk): { readonly index: number; readonly term:
   return disk.log[disk.log.length - 1] ?? { index: 0, term: 0 };
 }
 
-/** A copy as it is now, that later changes do not touch: for a disk that is rolled back. */
+/** Returns a copy that later changes do not affect, for rolling back a disk. */
 export function cloneDisk(disk: EtcdDisk): EtcdDisk {
   const { applied } = disk;
   return {
@@ -142,7 +145,7 @@ export function cloneDisk(disk: EtcdDisk): EtcdDisk {
   };
 }
 
-/** Changes a value behind etcd's back. It shows only when hashes are compared. */
+/** Changes a value without going through raft. Only a hash comparison detects it. */
 export function corruptSilently(disk: EtcdDisk, key: string, value: string): void {
   const { applied } = disk;
   applied.store.set(key, { ...applied.store.get(key), value });

@@ -1,7 +1,7 @@
 /**
- * Who a starting etcd takes itself for: what its disk says; on an empty one the bootstrap's ids, or those that the first
- * of its peers that answers gives it, from what that peer happens to have applied. Nothing here keeps it from starting
- * under an id that has lost its data: nothing in etcd does.
+ * Determines the IDs of a starting etcd. They come from its disk. If the disk is empty, they come from the bootstrap
+ * configuration, or from the possibly stale member list of the first peer that responds. As in real etcd, nothing
+ * prevents a start under an ID whose data was lost.
  */
 import { bootstrapMemberId, type ClusterId, clusterIdOf, type MemberId } from '@etcd-agent/etcd';
 import { newState } from './etcd-apply.js';
@@ -62,7 +62,7 @@ function joined(world: EtcdWorld, node: string, conf: EtcdConf): Birth {
   return { kind: 'fresh', disk: newDisk(peer.disk!.clusterId, own.id, []), list };
 }
 
-/** The peers of `initial-cluster` that answer at this moment, in the order in which etcd asks them. */
+/** The peers in `initial-cluster` that currently respond, in the order in which etcd queries them. */
 function answeringPeers(world: EtcdWorld, node: string, conf: EtcdConf): SimEtcd[] {
   const urls = conf.initialCluster
     .filter(({ name }) => name !== conf.name)

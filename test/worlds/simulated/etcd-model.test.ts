@@ -4,7 +4,7 @@ import { ModelCluster, type ModelMember } from './etcd-cluster.js';
 import { cloneDisk, corruptSilently, damages, encodeWal } from './etcd-disk.js';
 
 describe('a simulated cluster', () => {
-  it('gives back through one member what was written through another', async () => {
+  it('returns through one member a value written through another', async () => {
     const cluster = await ModelCluster.started('commits');
     const [first, second, third] = cluster.members as [ModelMember, ModelMember, ModelMember];
     await cluster.call(first.admin.put('a', '1'));
@@ -16,7 +16,7 @@ describe('a simulated cluster', () => {
     expect(new Set(statuses.map(({ memberId }) => memberId)).size).toBe(3);
   });
 
-  it('runs the same from the same seed, and otherwise from another', async () => {
+  it('runs identically for the same seed and differently for another seed', async () => {
     const trace = async (seed: string) => {
       const cluster = await ModelCluster.started(seed);
       cluster.leader().kill();
@@ -27,7 +27,7 @@ describe('a simulated cluster', () => {
     expect(await trace('one')).not.toBe(await trace('another'));
   });
 
-  it('goes on while a minority is dead, and the dead one catches up', async () => {
+  it('accepts writes while a minority is down, and the restarted member catches up', async () => {
     const cluster = await ModelCluster.started('minority');
     const dead = cluster.leader();
     dead.kill();
@@ -38,7 +38,7 @@ describe('a simulated cluster', () => {
     expect(await cluster.call(dead.admin.get('a'))).toEqual({ kind: 'found', value: '2' });
   });
 
-  it('takes nothing without a quorum, but who still runs answers for itself', async () => {
+  it('times out writes and linearizable reads without quorum, but still serves status and member list', async () => {
     const cluster = await ModelCluster.started('no quorum');
     const [left, ...dead] = cluster.members as [ModelMember, ModelMember, ModelMember];
     for (const member of dead) member.kill();
@@ -62,7 +62,7 @@ describe('a simulated cluster', () => {
     expect(await cluster.kindOf(first.admin.status())).toBe('ok');
   });
 
-  it('lets only the side with the quorum write when the network is cut', async () => {
+  it('accepts writes only on the majority side of a partition', async () => {
     const cluster = await ModelCluster.started('partition');
     const leader = cluster.leader();
     const others = cluster.followers();
@@ -80,7 +80,7 @@ describe('a simulated cluster', () => {
     expect(cluster.lost).toEqual([]);
   });
 
-  it('has no stale reads from a leader that was stopped while another was elected', async () => {
+  it('serves no stale reads from a leader that was suspended while another was elected', async () => {
     const cluster = await ModelCluster.started('stopped leader');
     const leader = cluster.leader();
     await cluster.call(leader.admin.put('a', 'old'));
@@ -93,7 +93,7 @@ describe('a simulated cluster', () => {
     await cluster.wait(4_000);
     await cluster.call(cluster.leader().admin.put('a', 'new'));
     leader.process!.hang(false);
-    // It still takes itself for the leader: nobody can tell it.
+    // It still considers itself the leader, because no peer can reach it.
     expect((await cluster.call(leader.admin.status())).leader).toBe(leader.disk!.memberId);
     expect(await cluster.kindOf(leader.admin.get('a'))).toMatch(/deadline|noLeader/);
     cluster.network.mendAll();
@@ -101,7 +101,7 @@ describe('a simulated cluster', () => {
     expect(await cluster.call(leader.admin.get('a'))).toEqual({ kind: 'found', value: 'new' });
   });
 
-  it('locks for one, until the lock ends by itself', async () => {
+  it('grants a lock to one owner until it expires or is released', async () => {
     const cluster = await ModelCluster.started('lock');
     const [first, second] = cluster.members as [ModelMember, ModelMember];
     expect((await cluster.call(first.admin.lock('/l', 'a', 3))).kind).toBe('held');
@@ -113,7 +113,7 @@ describe('a simulated cluster', () => {
     expect((await cluster.call(first.admin.lock('/l', 'a', 3))).kind).toBe('held');
   });
 
-  it('hands its leadership over when the leader is asked', async () => {
+  it('transfers leadership only if the request goes to the leader', async () => {
     const cluster = await ModelCluster.started('move');
     const [next] = cluster.followers();
     const to = (await cluster.call(next!.admin.status())).memberId;
@@ -123,7 +123,7 @@ describe('a simulated cluster', () => {
     expect(cluster.leader()).toBe(next);
   });
 
-  it('writes nothing under an alarm until that one is disarmed', async () => {
+  it('rejects writes until an active alarm is disarmed', async () => {
     const cluster = await ModelCluster.started('alarm');
     const [first] = cluster.members as [ModelMember];
     const { memberId } = await cluster.call(first.admin.status());
@@ -136,7 +136,7 @@ describe('a simulated cluster', () => {
     expect(await cluster.kindOf(first.admin.put('a', 'b'))).toBe('ok');
   });
 
-  it('shows by its hashes whose value was changed behind its back', async () => {
+  it('reports a different hash for a silently corrupted member', async () => {
     const cluster = await ModelCluster.started('hashes');
     const [first, second, third] = cluster.members as [ModelMember, ModelMember, ModelMember];
     await cluster.call(first.admin.put('a', 'b'));
@@ -154,7 +154,7 @@ describe('a simulated cluster', () => {
 });
 
 describe('the WAL of a simulated disk', () => {
-  it('tells production code whose it is', async () => {
+  it('is parsed by the production reader to the member ID and cluster ID', async () => {
     const cluster = await ModelCluster.started('wal');
     for (const { disk } of cluster.members) {
       const { memberId: nodeId, clusterId } = disk!;
@@ -162,7 +162,7 @@ describe('the WAL of a simulated disk', () => {
     }
   });
 
-  it('tells production code how far it has come', async () => {
+  it('is parsed by the production reader to the term, commit index and last entry', async () => {
     const cluster = await ModelCluster.started('wal tail');
     for (let at = 0; at < 300; at++) await cluster.call(cluster.members[at % 3]!.admin.put(`k${at}`, 'v'));
     for (const { disk } of cluster.members) {
@@ -183,7 +183,7 @@ describe('the WAL of a simulated disk', () => {
 });
 
 describe('a simulated repair', () => {
-  it.each(['3.4.23', '3.5.16', '3.5.30'])('replaces a wiped member by a learner on %s', async (version) => {
+  it.each(['3.4.23', '3.5.16', '3.5.30'])('replaces a wiped member with a learner on %s', async (version) => {
     const cluster = await ModelCluster.started(`repair ${version}`, version);
     await cluster.wait(6_000);
     const wiped = cluster.followers()[0]!;
@@ -210,7 +210,7 @@ describe('a simulated repair', () => {
     expect(cluster.lost).toEqual([]);
   });
 
-  it('replaces by a voter on 3.3, which knows no learners', async () => {
+  it('replaces a wiped member with a voter on 3.3, which has no learners', async () => {
     const cluster = await ModelCluster.started('3.3', '3.3.25');
     await cluster.wait(6_000);
     const wiped = cluster.followers()[0]!;
@@ -226,7 +226,7 @@ describe('a simulated repair', () => {
     await cluster.call(wiped.admin.put('a', 'b'));
   });
 
-  it('is refused by 3.5.16 until both of two dead members are out, and by 3.5.30 not', async () => {
+  it('cannot add a learner on 3.5.16 until both dead members are removed, but can on 3.5.30', async () => {
     for (const [version, expected] of [
       ['3.5.16', 'unhealthyCluster'],
       ['3.5.30', 'ok'],
@@ -251,7 +251,7 @@ describe('a simulated repair', () => {
     }
   });
 
-  it('is refused within five seconds of a start', async () => {
+  it('cannot add or remove a member within five seconds of startup', async () => {
     const cluster = await ModelCluster.started('early');
     expect(await cluster.kindOf(cluster.leader().admin.memberAdd(['https://x:1'], 'learner'))).toBe(
       'unhealthyCluster',
@@ -263,7 +263,7 @@ describe('a simulated repair', () => {
     expect(await cluster.kindOf(cluster.leader().admin.memberRemove(memberId))).toBe('ok');
   });
 
-  it('ends the removed member with words that say so, whenever it starts again', async () => {
+  it('makes the removed member exit with "permanently removed", also after a restart', async () => {
     const cluster = await ModelCluster.started('removed');
     await cluster.wait(6_000);
     const [gone] = cluster.followers() as [ModelMember];
@@ -272,16 +272,16 @@ describe('a simulated repair', () => {
     for (let rounds = 0; rounds < 2; rounds++) {
       await cluster.wait(2_000);
       if (rounds === 0) expect(gone.ended).toMatchObject({ cause: { kind: 'exited', code: 0 } });
-      // While it starts again it may also end as if that had failed.
+      // After a restart, it may also exit with a startup failure.
       expect(gone.ended!.lastWords).toMatch(/the member has been permanently removed/);
       gone.start();
     }
   });
 
-  it('takes its id from a peer that may be stale, so that a removed id can come back empty', async () => {
+  it('lets a wiped member start under its removed ID if the peer it queries is stale', async () => {
     const cluster = await ModelCluster.started('stale', '3.5.30', 3);
     await cluster.wait(6_000);
-    // n0 is the first that is asked, and does not hear of the removal.
+    // n0 is queried first and does not learn of the removal.
     const [stale, target, through] = cluster.members as [ModelMember, ModelMember, ModelMember];
     const leader = (await cluster.call(through.admin.status())).memberId;
     if (cluster.leader() !== through) await cluster.call(cluster.leader().admin.moveLeader(leader));
@@ -295,8 +295,8 @@ describe('a simulated repair', () => {
   });
 });
 
-describe('what must not happen, and in the model does', () => {
-  it('an emptied member under its old id panics under the same leader, and leaves a WAL behind', async () => {
+describe('etcd failure modes in the model', () => {
+  it('a wiped member restarted under its old ID panics under the same leader and leaves a WAL', async () => {
     const cluster = await ModelCluster.started('panic');
     const [wiped] = cluster.followers() as [ModelMember];
     await cluster.call(cluster.leader().admin.put('a', 'b'));
@@ -307,7 +307,7 @@ describe('what must not happen, and in the model does', () => {
     expect(wiped.ended).toMatchObject({ cause: { kind: 'exited', code: 2 } });
     expect(wiped.ended!.lastWords).toMatch(/tocommit\(\d+\) is out of range \[lastIndex\(0\)\]/);
     expect(wiped.disk).toBeDefined();
-    // After a change of the leader it joins as if nothing had been.
+    // After a leader change, it joins without any error.
     await cluster.call(
       cluster
         .leader()
@@ -318,7 +318,7 @@ describe('what must not happen, and in the model does', () => {
     expect(wiped.process!.running).toBe(true);
   });
 
-  it('an emptied member under its old id loses an acknowledged write', async () => {
+  it('a wiped member restarted under its old ID loses an acknowledged write', async () => {
     expect(await lostWrites('wipe', (member) => member.wipe())).toBeGreaterThan(0);
   });
 
@@ -331,11 +331,14 @@ describe('what must not happen, and in the model does', () => {
     ).toBeGreaterThan(0);
   });
 
-  it('and a member that is only killed and started again loses none', async () => {
+  it('a member that is only killed and restarted loses no write', async () => {
     expect(await lostWrites('kill', (member) => member.kill())).toBe(0);
   });
 
-  /** In how many of some runs a write is gone that was acknowledged while one member was away and another is hurt. */
+  /**
+   * Counts the runs that lose a write that was acknowledged while one member was down, after `hurt` is applied to
+   * another.
+   */
   async function lostWrites(
     seed: string,
     hurt: (member: ModelMember, before: ReturnType<typeof cloneDisk>) => void,
@@ -366,7 +369,7 @@ describe('what must not happen, and in the model does', () => {
     return lost;
   }
 
-  it('a process whose files are removed goes on, and is gone with its end', async () => {
+  it('a process whose files are deleted keeps serving, and its data is gone once it exits', async () => {
     const cluster = await ModelCluster.started('open files');
     const [victim] = cluster.followers() as [ModelMember];
     cluster.model.setDisk(victim.node, undefined);
@@ -382,7 +385,7 @@ describe('what must not happen, and in the model does', () => {
     ['backend', 'bolt'],
     ['freePages', 'bolt'],
   ] as const)(
-    'a disk with a damaged %s ends the start with words that are known: %s',
+    'a disk with %s damage fails at startup, and the exit is classified as %s',
     async (damage, code) => {
       const cluster = await ModelCluster.started('damage');
       const [victim] = cluster.followers() as [ModelMember];
@@ -394,7 +397,7 @@ describe('what must not happen, and in the model does', () => {
     },
   );
 
-  it('every other end has words that are known, too', async () => {
+  it('join failures, a stop and a removal each produce an exit that the agent classifies', async () => {
     const cluster = await ModelCluster.started('words', '3.5.30');
     await cluster.wait(6_000);
     const [one, two] = cluster.followers() as [ModelMember, ModelMember];
@@ -428,7 +431,7 @@ describe('what must not happen, and in the model does', () => {
     expect(codeOf(two)).toBe('removed');
   });
 
-  /** What production code makes of the end. */
+  /** Classifies the exit with the production code. */
   function codeOf({ ended }: ModelMember): string {
     const run = classifyExits(ended?.lastWords ?? '').runs.at(-1);
     return run?.kind === 'known' ? run.code : `${run?.kind}: ${run?.text}`;

@@ -1,6 +1,4 @@
-/**
- * The etcd of the simulated world. This file is what the rest of the world sees of it.
- */
+/** The public interface of the simulated etcd. */
 import type { ClusterId, EtcdConfSettings, MemberId } from '@etcd-agent/etcd';
 import type { ExitCause } from '@etcd-agent/platform';
 import type { SimChance } from './chance.js';
@@ -12,7 +10,7 @@ import { rulesOf } from './etcd-rules.js';
 import { EtcdWorld } from './etcd-world.js';
 import type { SimNetwork } from './network.js';
 
-/** What a process is started with: the part of etcd.conf that the model heeds. */
+/** The settings of etcd.conf that the model uses. */
 export type EtcdConf = Pick<
   EtcdConfSettings,
   | 'name'
@@ -30,20 +28,23 @@ export interface EtcdModelOptions {
   readonly clock: SimClock;
   readonly chance: SimChance;
   readonly network: SimNetwork;
-  /** "3.4.23": its rules for changing the membership are heeded, but for a process that has a version of its own. */
+  /** For example "3.4.23". Selects the membership change rules, unless a process is started with its own version. */
   readonly version: string;
-  /** The host that a peer or client URL points to. Left out: its host name. */
+  /** Maps a peer or client URL to its host. The default is the URL's host name. */
   readonly hostOf?: (url: string) => string;
   readonly observer?: EtcdObserver;
   /** Returns the duration of the next defragmentation. The default is one second. */
   readonly defragmentMs?: (() => number) | undefined;
 }
 
-/** Told at once and in between; must only take notes. */
+/** Called synchronously in the middle of model operations, so it must only record. */
 export interface EtcdObserver {
-  /** A process has learnt its id and goes on from its disk. */
+  /** A process has determined its ID and is starting from its disk. */
   started?(start: EtcdStart): void;
-  /** An entry was committed for the first time, or another one where `instead` was committed before: writes were lost. */
+  /**
+   * An entry was committed for the first time. If `instead` is set, it overwrote that committed entry, and writes were
+   * lost.
+   */
   committed?(entry: LogEntry, instead: LogEntry | undefined, clusterId: ClusterId): void;
   defragments?(node: string): void;
   defragmented?(node: string): void;
@@ -54,20 +55,20 @@ export interface EtcdStart {
   readonly node: string;
   readonly memberId: MemberId;
   readonly emptyDisk: boolean;
-  /** A process has run under this id before. */
+  /** A process has run under this ID before. */
   readonly everStarted: boolean;
-  /** Its disk lacks something that was once on the disk of this id. */
+  /** Its disk lacks state that this member ID had persisted earlier. */
   readonly behind: boolean;
-  /** Another process runs under this id at this moment. */
+  /** Another process is currently running under this ID. */
   readonly runsAlready: boolean;
-  /** By so many minor versions its own is newer than the cluster's. */
+  /** The number of minor versions by which this process is ahead of the cluster version. */
   readonly minorsAhead: number;
 }
 
 export interface EtcdCallbacks {
-  /** It has written its first WAL: the disk is the node's from now on. */
+  /** The process has written its first WAL, so `disk` is now the node's data directory. */
   onWal?(disk: EtcdDisk): void;
-  /** It ended, by itself or not. */
+  /** The process exited or was killed. */
   onEnd(cause: ExitCause, lastWords: string): void;
 }
 
@@ -75,15 +76,15 @@ export interface EtcdProcess {
   readonly pid: number;
   readonly node: string;
   readonly running: boolean;
-  /** The client port answers. */
+  /** The client port responds. */
   readonly ready: boolean;
   /** SIGKILL. */
   kill(): void;
-  /** SIGTERM; resolves when it is gone. */
+  /** SIGTERM. Resolves when the process has exited. */
   stop(): Promise<void>;
   /** SIGSTOP, or SIGCONT. */
   hang(hanging: boolean): void;
-  /** There is a WAL in the data dir. A process may run on one that is not there any more. */
+  /** Whether the data directory contains a WAL. A process can keep running on a deleted one. */
   hasWal(): boolean;
 }
 
@@ -95,17 +96,17 @@ export class EtcdModel {
     this.#world = new EtcdWorld(options);
   }
 
-  /** What is in the node's data dir. */
+  /** Returns the contents of the node's data directory. */
   disk(node: string): EtcdDisk | undefined {
     return this.#world.diskOf(node);
   }
 
-  /** Replaces it. A process that runs keeps what it has open. */
+  /** Replaces the contents of the data directory. A running process keeps its open files. */
   setDisk(node: string, disk: EtcdDisk | undefined): void {
     this.#world.setDisk(node, disk);
   }
 
-  /** Starts an etcd on what is in the node's data dir when it gets there. */
+  /** Starts an etcd. It reads the data directory after a startup delay, not at this call. */
   start(node: string, conf: EtcdConf, callbacks: EtcdCallbacks, version = this.options.version): EtcdProcess {
     this.#pids += 1;
     const process = new SimEtcd(this.#world, node, this.#pids, conf, callbacks, rulesOf(version));
@@ -113,7 +114,7 @@ export class EtcdModel {
     return process;
   }
 
-  /** A client on `node` of one endpoint. `deliver` holds answers back, or drops them. */
+  /** Creates a client on `node` for one endpoint. `deliver` can delay or drop responses. */
   admin(
     node: string,
     endpoint: string,
@@ -123,14 +124,14 @@ export class EtcdModel {
     return simulatedAdmin(this.#world, { node, endpoint, deadlineMs, deliver });
   }
 
-  /** Raises an alarm through whoever leads; false, and without effect, where nobody does. */
+  /** Raises an alarm through the leader. Returns false and does nothing if there is no leader. */
   raiseAlarm(type: AlarmType, memberId: MemberId): boolean {
     const leader = this.#world.processes().find(({ raft }) => raft?.leaderIsSettled);
     leader?.propose({ kind: 'alarm', on: true, memberId, type }, Number.POSITIVE_INFINITY, () => {});
     return leader !== undefined;
   }
 
-  /** What runs at this moment, as the world's invariants need it: nothing of this is seen by production code. */
+  /** Lists the running processes for the invariant checks. Production code never sees this. */
   running(): readonly RunningEtcd[] {
     return this.#world.processes().map((process) => ({
       node: process.node,
@@ -148,29 +149,28 @@ export class EtcdModel {
     return this.#world.defragmentMs();
   }
 
-  /** Whether a process serves as this member: asked of each voter all the time. */
+  /** Whether a process is serving as this member. Called very often, for every voter. */
   serves(id: MemberId): boolean {
     return this.#world
       .processes()
       .some(({ ready, defragmenting, disk }) => ready && !defragmenting && disk?.memberId === id);
   }
 
-  /** The node of the process that leads and that a quorum follows. */
+  /** The node of the leader that a quorum currently follows. */
   leadingNode(): string | undefined {
     return this.#world.processes().find(({ raft }) => raft?.leaderIsSettled === true && raft.quorumFollows())
       ?.node;
   }
 }
 
-/** One process that has not ended. */
 export interface RunningEtcd {
   readonly node: string;
   readonly pid: number;
-  /** Undefined until it has learnt it. */
+  /** Undefined until the process has determined its ID. */
   readonly memberId: MemberId | undefined;
   readonly disk: EtcdDisk | undefined;
   readonly ready: boolean;
   readonly defragmenting: boolean;
-  /** Its version knows them. */
+  /** Whether its version supports learners. */
   readonly learners: boolean;
 }

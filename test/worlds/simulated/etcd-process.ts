@@ -1,6 +1,6 @@
 /**
- * One simulated etcd process: how it finds out who it is when it starts, whom its messages reach, what it waits for on
- * behalf of its clients, and how it ends. Raft itself is in etcd-raft.ts, what clients see in etcd-admin.ts.
+ * One simulated etcd process: startup, message delivery, pending client requests and exit. Raft is in etcd-raft.ts, and
+ * the client side is in etcd-admin.ts.
  */
 import { effectiveQuota, type MemberId } from '@etcd-agent/etcd';
 import type { ExitCause } from '@etcd-agent/platform';
@@ -13,18 +13,18 @@ import type { VersionRules } from './etcd-rules.js';
 import { defragmentSpace } from './etcd-space.js';
 import type { EtcdWorld } from './etcd-world.js';
 
-/** How long a start takes before etcd reads its disk, and until its ports are open, in milliseconds. */
+/** Startup delays: until etcd reads its disk, then until its ports are open. */
 const loadMsMin = 60;
 const loadMsMax = 350;
 const openMsMin = 40;
 const openMsMax = 250;
-/** Messages that a stopped process finds when it goes on; those beyond are lost. */
+/** The number of messages buffered for a suspended process. Further messages are lost. */
 const heldMax = 200;
-/** How often a read that has not been confirmed is asked for again. */
+/** Retry interval for an unconfirmed read. */
 const readRetryMs = 500;
-/** How often a member says its name again that has not heard of it. */
+/** Retry interval for publishing the member's name. */
 const publishRetryMs = 7_000;
-/** How long a removed member goes on once it has applied its own removal. */
+/** How long a member keeps running after it has applied its own removal. */
 const farewellMs = 1_000;
 
 export class SimEtcd implements EtcdProcess {
@@ -33,18 +33,18 @@ export class SimEtcd implements EtcdProcess {
   #held: (() => void)[] = [];
   #raft: Raft | undefined;
   #disk: EtcdDisk | undefined;
-  /** The list it joined with, until it has applied one of its own. */
+  /** The member list it joined with, used until it has applied its own. */
   #joinList: readonly MemberRow[] = [];
   #ready = false;
   #defragmenting = false;
   #stopping: (() => void)[] | undefined;
-  /** Clients whose connections break when the process ends. */
+  /** Client connections, which break when the process exits. */
   readonly connections = new Set<() => void>();
   readonly #proposals = new Map<string, (outcome: Outcome) => void>();
   readonly #queued = new Map<string, { readonly command: Command; readonly untilMs: number }>();
   readonly #reads = new Map<string, Read>();
   readonly #untilReady: (() => void)[] = [];
-  /** Since when it has been connected to which member, and when it last was. */
+  /** For each peer, when the connection was established and when it was last alive. */
   readonly links = new Map<MemberId, { sinceMs: number; lastMs: number }>();
 
   constructor(
@@ -63,7 +63,7 @@ export class SimEtcd implements EtcdProcess {
     return this.#state !== 'ended';
   }
 
-  /** Its peer port is open and it acts. */
+  /** Its peer port is open and it is not suspended. */
   get active(): boolean {
     return this.#state === 'running' && this.#hangingSinceMs === undefined;
   }
@@ -80,7 +80,7 @@ export class SimEtcd implements EtcdProcess {
     return this.#disk;
   }
 
-  /** The members as it would tell a peer: what it has applied, or what it joined with. */
+  /** The member list that it serves to peers: the applied list, or else the list it joined with. */
   get members(): readonly MemberRow[] {
     const applied = this.#disk?.applied.members ?? [];
     return applied.length > 0 ? applied : this.#joinList;
@@ -118,14 +118,14 @@ export class SimEtcd implements EtcdProcess {
     for (const act of held) this.whenActive(act);
   }
 
-  /** Runs `act` now, when the process goes on, or never. */
+  /** Runs `act` now, or when the suspended process resumes. Drops it if the process has exited. */
   whenActive(act: () => void): void {
     if (this.#state === 'ended') return;
     if (this.#hangingSinceMs === undefined) act();
     else if (this.#held.length < heldMax) this.#held.push(act);
   }
 
-  /** Runs `act` as soon as the client port answers. */
+  /** Runs `act` as soon as the client port responds. */
   whenReady(act: () => void): void {
     if (!this.#ready || this.#defragmenting) this.#untilReady.push(act);
     else this.whenActive(act);
@@ -167,8 +167,8 @@ export class SimEtcd implements EtcdProcess {
   }
 
   /**
-   * Puts a command before the leader, as soon as there is one, but not after `untilMs`; `told` hears what became of it,
-   * if ever.
+   * Sends a command to the leader as soon as there is one, but not after `untilMs`. `onOutcome` receives the outcome
+   * and may never be called.
    */
   propose(command: Command, untilMs: number, told: (outcome: Outcome) => void): void {
     const request = this.world.newRequest();
@@ -177,7 +177,10 @@ export class SimEtcd implements EtcdProcess {
     this.#flush();
   }
 
-  /** Calls `then` when everything has been applied here that was committed at the time of the call, if ever by `untilMs`. */
+  /**
+   * Calls `then` once this member has applied everything that was committed at the time of the call. Gives up after
+   * `untilMs`.
+   */
   readIndex(untilMs: number, then: (outcome: 'read' | 'leaderChanged') => void): void {
     const request = this.world.newRequest();
     this.#reads.set(request, { index: undefined, untilMs, then });
@@ -200,7 +203,7 @@ export class SimEtcd implements EtcdProcess {
     }
   }
 
-  /** Its peers have told it that it is no member any more. */
+  /** Called when the member learns that it has been removed. */
   learnRemoved(): void {
     if (!this.active) return;
     const fails = !this.#ready && this.rules.removedStartMayFail && this.world.chance.happens(0.5);
@@ -264,7 +267,7 @@ export class SimEtcd implements EtcdProcess {
     this.#publish(disk);
   }
 
-  /** etcd serves clients only once the cluster has taken note of its name and URLs. */
+  /** etcd serves clients only after the cluster has committed its name and URLs. */
   #publish(disk: EtcdDisk): void {
     if (this.#ready || !this.running) return;
     const { name, advertiseClientURLs: clientURLs } = this.conf;
@@ -277,7 +280,7 @@ export class SimEtcd implements EtcdProcess {
     this.world.clock.quietlyAfter(publishRetryMs, () => this.#publish(disk));
   }
 
-  /** SIGTERM: a leader hands over before it goes. */
+  /** On SIGTERM, a leader transfers leadership before it exits. */
   #leave(): void {
     const { clock, chance } = this.world;
     const raft = this.raft;
@@ -335,7 +338,7 @@ export class SimEtcd implements EtcdProcess {
   }
 
   #onLeaderChanged(): void {
-    // Told while raft is in the middle of something: acts a moment later.
+    // Raft calls this in the middle of an operation, so the work is deferred.
     this.world.clock.quietlyAfter(0, () => {
       if (!this.active) return;
       if (this.rules.tellsLeaderChange) {
@@ -349,7 +352,7 @@ export class SimEtcd implements EtcdProcess {
     });
   }
 
-  /** Hands over what waits for a leader. What is lost on the way stays lost. */
+  /** Sends the proposals that are waiting for a leader. Proposals lost in transit are not retried. */
   #flush(): void {
     const raft = this.raft;
     if (raft?.leader === undefined) return;
@@ -376,7 +379,7 @@ export class SimEtcd implements EtcdProcess {
       this.world.clock.quietlyAfter(readRetryMs, () => this.whenActive(() => this.#askForRead(request)));
   }
 
-  /** The leader's part: what is committed now is told once a quorum is known to follow at this moment. */
+  /** The leader's side of ReadIndex: returns the commit index if a quorum currently follows it. */
   #confirmRead(asker: SimEtcd, request: string): void {
     const raft = this.raft;
     if (raft === undefined || !raft.leaderIsSettled || !raft.quorumFollows()) return;
@@ -405,7 +408,7 @@ interface Read {
   readonly then: (outcome: 'read' | 'leaderChanged') => void;
 }
 
-/** How a follower learns from its leader what it must have applied before it answers a linearizable read. */
+/** ReadIndex messages: the leader reports the index that a follower must apply before it serves a linearizable read. */
 type ReadMessage =
   | { readonly kind: 'read'; readonly request: string }
   | { readonly kind: 'readable'; readonly request: string; readonly index: number };

@@ -1,11 +1,11 @@
 /**
- * Raft as etcd runs it, for one simulated process: terms and votes, replication, commitment, leadership. Reduced, but
- * sound about what matters here: every vote and every entry is on some member's own disk, and forgetting it there has the
- * consequences that it has in etcd. What leaders remember of the others' logs is in memory only, as in etcd, so that a
- * member whose log has become shorter panics under the same leader and joins unnoticed under the next.
+ * etcd's raft for one simulated process: terms, votes, replication, commitment and leadership. It is simplified but
+ * faithful where it matters here: every vote and entry is stored on a member's own disk, and losing it has the same
+ * consequences as in etcd. As in etcd, a leader keeps follower progress only in memory. A member whose log has shrunk
+ * therefore panics under the same leader and joins unnoticed under the next.
  *
- * Time passes cheaply: where leader and follower see each other and agree, a heartbeat is a note in both of them, without
- * a message. How messages travel is for the process to know (etcd-process.ts).
+ * To keep idle time cheap, a heartbeat between a connected, up-to-date leader and follower updates both directly,
+ * without a message. etcd-process.ts handles message transport.
  */
 import { type MemberId, quorum } from '@etcd-agent/etcd';
 import type { SimChance } from './chance.js';
@@ -18,7 +18,7 @@ export type RaftMessage =
       readonly kind: 'vote';
       readonly term: number;
       readonly pre: boolean;
-      /** The old leader asked for it: nobody needs to be loyal to it. */
+      /** The old leader requested this election, so voters ignore the leader lease. */
       readonly transfer: boolean;
       readonly last: { readonly index: number; readonly term: number };
     }
@@ -34,38 +34,38 @@ export type RaftMessage =
   | { readonly kind: 'rejected'; readonly term: number; readonly previous: number; readonly last: number }
   | { readonly kind: 'heartbeat'; readonly term: number; readonly commit: number }
   | { readonly kind: 'heartbeatReply'; readonly term: number }
-  /** Tells at once what has been committed; nobody waits for an answer. */
+  /** Announces the commit index immediately. There is no reply. */
   | { readonly kind: 'committed'; readonly term: number; readonly commit: number }
   | { readonly kind: 'leadNow'; readonly term: number }
   | { readonly kind: 'propose'; readonly command: Command; readonly request: string };
 
-/** What raft needs of the process around it. */
+/** The services that raft needs from its process. */
 export interface RaftOutside {
   readonly clock: SimClock;
   readonly chance: SimChance;
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly preVote: boolean;
-  /** Whether it can act at this moment: it runs, and is not stopped. */
+  /** Whether the process is running and not suspended. */
   active(): boolean;
   send(to: MemberId, message: RaftMessage): void;
-  /** The other one's raft, where messages pass both ways at this moment and it is active. */
+  /** Returns the peer's raft if the peer is active and currently reachable in both directions. */
   peer(id: MemberId): Raft | undefined;
   applied(entry: LogEntry, outcome: Outcome): void;
   committed(entry: LogEntry): void;
   voted(term: number, candidate: MemberId): void;
   leaderChanged(): void;
-  /** raft found that its log cannot be: the process ends. */
+  /** Raft found its log inconsistent, and the process exits. */
   panic(words: string): void;
 }
 
-/** What the leader knows of one member's log. */
+/** The leader's view of one member's log. */
 interface Progress {
   match: number;
   next: number;
-  /** Whether it is still looking for where the logs agree. */
+  /** Whether the leader is still searching for the last matching entry. */
   probing: boolean;
-  /** When the append was sent that has not been answered. */
+  /** When the unacknowledged append was sent. */
   sentAtMs: number | undefined;
   heardAtMs: number;
 }
@@ -89,7 +89,7 @@ export class Raft {
     private readonly outside: RaftOutside,
   ) {
     const { clock, chance, electionMs } = outside;
-    // etcd shortens its first wait, so that a cluster that starts has a leader soon.
+    // etcd shortens its first election timeout so that a starting cluster elects a leader quickly.
     this.#heardAtMs = clock.nowMs - electionMs / 2;
     this.#timeoutMs = electionMs * chance.between(1, 2);
     this.#applyCommitted();
@@ -108,12 +108,12 @@ export class Raft {
     return this.disk.applied.members;
   }
 
-  /** The leader has committed something of its own term, so that it knows what was committed before. */
+  /** The leader has committed an entry of its own term, so it knows all earlier commits. */
   get leaderIsSettled(): boolean {
     return this.role === 'leader' && this.#termAt(this.disk.hardState.commit) === this.term;
   }
 
-  /** Whether a quorum follows this leader at this very moment. */
+  /** Whether a quorum currently follows this leader. */
   quorumFollows(): boolean {
     const followers = this.#voters().filter((id) => {
       if (id === this.id) return true;
@@ -123,13 +123,15 @@ export class Raft {
     return followers.length >= quorum(this.#voters().length);
   }
 
-  /** A stop (SIGSTOP) that lasted so long: no time has passed for this process. */
+  /** Shifts the timers after a SIGSTOP of `ms`, so that no time has passed for this process. */
   shift(ms: number): void {
     this.#heardAtMs += ms;
     for (const progress of this.progress.values()) progress.heardAtMs += ms;
   }
 
-  /** Adds the command to the log; without effect where this is not the leader, or must not change the members now. */
+  /**
+   * Appends the command to the log. Does nothing on a non-leader, or for a membership change while another is pending.
+   */
   propose(command: Command, request?: string): void {
     if (this.role !== 'leader') return;
     const change = changesMembers(command);
@@ -140,7 +142,7 @@ export class Raft {
     for (const id of this.progress.keys()) this.#sendAppend(id);
   }
 
-  /** The leader hands over, as soon as the other has the whole log. */
+  /** Transfers leadership as soon as the transferee has the whole log. */
   transferTo(id: MemberId): void {
     this.#transfer = id;
     this.#finishTransfer(id);
@@ -206,7 +208,7 @@ export class Raft {
     this.#armElection();
   }
 
-  /** The process is gone: nothing happens here any more. */
+  /** Stops all timers after the process has exited. */
   end(): void {
     this.#ended = true;
   }
@@ -338,7 +340,7 @@ export class Raft {
     this.#catchUp(id, progress);
   }
 
-  /** A heartbeat at once, where it changes nothing but the time; false where it takes a message. */
+  /** Delivers a heartbeat directly if it only resets the election timer. Returns false if a real message is needed. */
   #hears(leader: Raft, commit: number): boolean {
     if (this.term !== leader.term || this.leader !== leader.id) return false;
     if (commit > this.disk.hardState.commit) return false;
@@ -346,7 +348,7 @@ export class Raft {
     return true;
   }
 
-  /** Sends what is missing, unless an answer may still come. */
+  /** Sends the missing entries, unless a reply may still arrive. */
   #catchUp(id: MemberId, progress: Progress): void {
     if (progress.match === lastOf(this.disk).index) return;
     const lost =
@@ -399,7 +401,10 @@ export class Raft {
     this.#advanceCommit();
   }
 
-  /** What contradicts an earlier acceptance is taken for an old answer. This is why a log that shrank is not noticed here. */
+  /**
+   * A rejection that contradicts an earlier acceptance is treated as stale. This is why a shrunken log goes unnoticed
+   * here.
+   */
   #onRejection(progress: Progress, { previous, last }: RaftMessage & { readonly kind: 'rejected' }): void {
     if (progress.probing) {
       if (progress.next - 1 === previous) progress.next = Math.max(1, Math.min(previous, last + 1));
@@ -476,10 +481,10 @@ export class Raft {
 
   // The follower's side.
 
-  /** Takes `from` for the leader, unless its term is over. */
+  /** Accepts `from` as the leader, unless its term is stale. */
   #follow(from: MemberId, term: number): boolean {
     if (term < this.term) {
-      // A newer term makes it give up.
+      // Replying with the newer term makes the stale leader step down.
       this.outside.send(from, { kind: 'heartbeatReply', term: this.term });
       return false;
     }
@@ -549,7 +554,7 @@ export class Raft {
     if (command.kind === 'revoke') this.#leases.delete(command.lease);
   }
 
-  /** Computed once for each list: it is asked for with every message. */
+  /** Cached per member list, because every message needs it. */
   #voters(): readonly MemberId[] {
     const { members } = this;
     if (this.#votersOf !== members) {

@@ -1,6 +1,6 @@
 /**
- * A snapshot of a simulated etcd, and what etcd's own program makes of one: a data dir with the keys of the snapshot, and a log
- * that knows nothing but the members of the new cluster.
+ * Snapshots of a simulated etcd, and the equivalent of `etcdutl snapshot restore`: a data directory with the snapshot's
+ * keys and a log that contains only the members of the new cluster.
  */
 import { bootstrapMemberId, clusterIdOf, type InitialMember } from '@etcd-agent/etcd';
 import { newState } from './etcd-apply.js';

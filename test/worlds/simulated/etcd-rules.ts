@@ -1,23 +1,23 @@
 /**
- * When etcd lets the membership be changed: strict-reconfig-check with its differences between versions, judged by the
- * member that is asked from its own connections. What every member checks alike while applying is in etcd-apply.ts.
+ * etcd's strict-reconfig-check, with its differences between versions. The member that receives a request evaluates it
+ * against its own connections. The checks that all members make while applying an entry are in etcd-apply.ts.
  */
 import { featuresOf, isAtLeast, type MemberId, parseEtcdVersion } from '@etcd-agent/etcd';
 import { type Refusal, refused } from './etcd-apply.js';
 import type { MemberRow } from './etcd-disk.js';
 
-/** How one version differs from the others. */
+/** Behavior that differs between etcd versions. */
 export interface VersionRules {
   readonly version: string;
-  /** 4 of 3.4.23. */
+  /** For example, 4 for 3.4.23. */
   readonly minor: number;
   readonly learners: boolean;
   readonly preVote: boolean;
-  /** A removed member that is told so before it serves ends, by chance, as if its start had failed. */
+  /** A member that learns of its removal before it serves clients sometimes exits with a startup failure. */
   readonly removedStartMayFail: boolean;
-  /** Who must have been connected for {@link healthMs} before a member may be added. */
+  /** The voters that must have been connected for {@link healthMs} before a member can be added. */
   readonly addNeeds: 'allVoters' | 'quorumOfTheEnlarged';
-  /** A read that waits while the leader changes is told so. */
+  /** A pending read fails with "leader changed" if the leader changes. */
   readonly tellsLeaderChange: boolean;
 }
 
@@ -37,15 +37,15 @@ export function rulesOf(text: string): VersionRules {
   };
 }
 
-/** How long a connection must have stood to count, in milliseconds. */
+/** How long a connection must have been up to count. */
 const healthMs = 5_000;
 
-/** What the asked member knows. */
+/** The cluster as seen by the member that received the request. */
 export interface Judge {
   readonly self: MemberId;
   readonly members: readonly MemberRow[];
   readonly nowMs: number;
-  /** Since when it has been connected to another member without a break. */
+  /** Since when it has been continuously connected to another member. */
   connectedSinceMs(id: MemberId): number | undefined;
 }
 
@@ -67,12 +67,12 @@ export function mayRemove(judge: Judge, id: MemberId): Refusal | undefined {
   const voters = votersOf(judge);
   const others = voters.filter((row) => row.id !== id);
   if (others.filter(isStarted).length < majority(others.length)) return notEnoughStarted;
-  // One that is not connected is no part of the quorum that works now.
+  // A disconnected member is not part of the active quorum.
   if (id !== judge.self && judge.connectedSinceMs(id) === undefined) return undefined;
   return connectedCount(judge, voters) - 1 < majority(voters.length - 1) ? unhealthy : undefined;
 }
 
-/** Judged by the leader; `matchOf` is how far it knows a member's log to be equal to its own. */
+/** Evaluated by the leader. `matchOf` returns a member's match index. */
 export function mayPromote(
   judge: Judge,
   id: MemberId,
@@ -87,7 +87,7 @@ export function mayPromote(
   return 1 + voters.filter(isStarted).length < majority(voters.length + 1) ? notEnoughStarted : undefined;
 }
 
-/** As much of the leader's log as a learner must have. */
+/** The fraction of the leader's log that a learner needs for promotion. */
 const readyShare = 0.9;
 
 function votersOf({ members }: Judge): readonly MemberRow[] {
@@ -98,7 +98,7 @@ function isStarted({ name }: MemberRow): boolean {
   return name !== '';
 }
 
-/** How many of the voters have been connected for long enough, the judge itself included. */
+/** Counts the voters that have been connected for long enough, including this member. */
 function connectedCount(judge: Judge, voters: readonly MemberRow[]): number {
   return voters.filter(({ id }) => {
     if (id === judge.self) return true;

@@ -1,6 +1,4 @@
-/**
- * What one simulated member does with a client's call. A call that is never answered is one whose outcome nobody knows.
- */
+/** The server side of client calls to one simulated member. A call that gets no response has an unknown outcome. */
 import { createHash } from 'node:crypto';
 import {
   type Alarm,
@@ -26,7 +24,7 @@ export type Answer<T> =
   | { readonly kind: 'value'; readonly value: T }
   | { readonly kind: 'refused'; readonly refusal: Refusal };
 
-/** One call, carried out by a server that runs; `answer` is called once, or never. Nobody waits after `untilMs`. */
+/** One call, executed by a running server. `answer` is called at most once. The client stops waiting at `untilMs`. */
 export type Call<T> = (server: SimEtcd, answer: (answer: Answer<T>) => void, untilMs: number) => void;
 
 export const status: Call<MemberStatus> = (server, answer) => {
@@ -75,7 +73,7 @@ export function get(key: string): Call<{ kind: 'found'; value: string } | { kind
   );
 }
 
-/** Puts a command through raft; `valueFrom` makes the answer once the asked member has applied it. */
+/** Proposes a command through raft. `valueFrom` builds the response once the receiving member has applied it. */
 export function propose<T>(command: Command, valueFrom: (outcome: Outcome, server: SimEtcd) => T): Call<T> {
   return forVoters((server, answer, untilMs) => {
     if (!server.checkQuota(command)) {
@@ -147,7 +145,7 @@ export function memberUpdate(id: MemberId, peerURLs: readonly string[]): Call<vo
   return forVoters(propose({ kind: 'update', memberId: id, peerURLs }, () => undefined));
 }
 
-/** Only the leader knows how far a learner is: it is asked, by the member that the client asked. */
+/** Only the leader knows a learner's progress, so a follower forwards the request to it. */
 export function memberPromote(id: MemberId): Call<void> {
   return forVoters((server, answer, untilMs) => {
     const raft = server.raft!;
@@ -177,7 +175,7 @@ export function memberPromote(id: MemberId): Call<void> {
   });
 }
 
-/** How often the old leader looks whether the other one leads. */
+/** How often the old leader checks whether the transferee has become the leader. */
 const handOverLookMs = 10;
 
 export function moveLeader(to: MemberId): Call<void> {
@@ -232,7 +230,7 @@ function promoteAsLeader(
   else propose({ kind: 'promote', memberId: id }, () => undefined)(leader, answer, untilMs);
 }
 
-/** A learner serves its status and nothing else that is asked for here. */
+/** Of the calls modelled here, a learner serves only status. */
 function forVoters<T>(call: Call<T>): Call<T> {
   return (server, answer, untilMs) => {
     if (isLearner(server)) answer(refused('learner', 'rpc not supported for learner'));

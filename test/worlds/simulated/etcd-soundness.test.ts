@@ -3,13 +3,14 @@ import { SimChance } from './chance.js';
 import { ModelCluster } from './etcd-cluster.js';
 import { cloneDisk, type EtcdDisk } from './etcd-disk.js';
 
-// A model that lost writes by itself would blame healing for it, and one that could not would prove nothing.
+// If the model lost writes by itself, healing would get the blame. If it could never lose any, the simulation would
+// prove nothing.
 
-/** As many histories, each of so many faults. */
+/** The number of histories, and of faults per history. */
 const histories = 30;
 const faults = 40;
 
-it('loses no acknowledged write, whatever is killed, stopped and cut, as long as disks stay what they are', async () => {
+it('loses no acknowledged write under kills, suspensions and partitions if disks stay intact', async () => {
   let all = 0;
   for (let at = 0; at < histories; at++) {
     const { missing, conflicts, written } = await history(`sound ${at}`, false);
@@ -19,7 +20,7 @@ it('loses no acknowledged write, whatever is killed, stopped and cut, as long as
   expect(all / histories).toBeGreaterThan(100);
 });
 
-it('loses some where disks are rolled back', async () => {
+it('loses acknowledged writes if disks are rolled back', async () => {
   let lost = 0;
   for (let at = 0; at < histories && lost === 0; at++)
     lost += (await history(`unsound ${at}`, true)).missing.length;

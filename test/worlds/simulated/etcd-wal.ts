@@ -1,23 +1,23 @@
 /**
- * The bytes of one WAL segment for a simulated disk: what production code reads of it, which is whose it is, the hard
- * state and the newest entry. A row of frames, an 8-byte length each, then a protobuf record of type, checksum and data;
- * checksums are CRC-32C, chained over the data of all records.
+ * Encodes one WAL segment for a simulated disk, with the parts that production code reads: the IDs, the hard state and
+ * the newest entry. A segment is a sequence of frames, each an 8-byte length followed by a protobuf record of type,
+ * checksum and data. Checksums are CRC-32C, chained over the data of all records.
  */
 import { type EtcdDisk, lastOf } from './etcd-disk.js';
 
 const recordType = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 };
 
-/** What has been written to a segment: frames one after the other, and the checksum over the data of all. */
+/** The frames written to a segment so far, and the running checksum of their data. */
 export interface WrittenWal {
   readonly frames: Uint8Array;
   readonly crc: number;
-  /** What the last frames say. */
+  /** The state that the last frames encode. */
   readonly state: string;
 }
 
 /**
- * A segment that ends with the disk's newest entry and hard state; zeros follow, as in a preallocated file. Like etcd's own it only
- * grows: what was read once stays where it was.
+ * Returns a segment that ends with the disk's newest entry and hard state, followed by zeros as in a preallocated file.
+ * Like a real WAL it is append-only, so bytes that were already read never move.
  */
 export function encodeWal(disk: EtcdDisk): Uint8Array {
   const last = lastOf(disk);
@@ -56,7 +56,7 @@ class Frames {
   }
 }
 
-/** As much of the zeros as shows that there are some. */
+/** A token amount of preallocated zeros. */
 const preallocatedBytes = 512;
 
 function record(type: number, crc: number, data: Uint8Array | undefined): Uint8Array {
@@ -66,7 +66,7 @@ function record(type: number, crc: number, data: Uint8Array | undefined): Uint8A
     : Buffer.concat([head, Buffer.from([(3 << 3) | 2]), varint(BigInt(data.length)), data]);
 }
 
-/** Records are padded to eight bytes, and the length's top byte says by how many. */
+/** Records are padded to a multiple of eight bytes. The top byte of the length holds the padding size. */
 function framed(bytes: Uint8Array): Uint8Array {
   const padding = (8 - (bytes.length % 8)) % 8;
   const frame = Buffer.alloc(8 + bytes.length + padding);

@@ -1,6 +1,6 @@
 /**
- * Where the simulated etcds of one run find each other: disks by host, processes by URL, and what all that has happened
- * says about a process that starts or an entry that is committed.
+ * State shared by the simulated etcds of one run: disks by host, processes by URL, and the history against which each
+ * process start and each committed entry is checked.
  */
 import type { ClusterId, MemberId } from '@etcd-agent/etcd';
 import type { SimChance } from './chance.js';
@@ -10,7 +10,7 @@ import type { EtcdModelOptions, EtcdObserver } from './etcd-model.js';
 import type { SimEtcd } from './etcd-process.js';
 import type { SimNetwork } from './network.js';
 
-/** How often connections between members are looked at, and after how long of silence one is given up. */
+/** The polling interval for peer connections, and the timeout after which a silent one is dropped. */
 const linkLookMs = 200;
 const linkSilenceMs = 5_000;
 
@@ -23,15 +23,15 @@ export class EtcdWorld {
   readonly defragmentMs: () => number;
   readonly #disks = new Map<string, EtcdDisk>();
   readonly #processes = new Set<SimEtcd>();
-  /** The same, by each of their peer URLs. */
+  /** The same processes, indexed by peer URL. */
   readonly #byPeerURL = new Map<string, Set<SimEtcd>>();
-  /** What was on the disk of each id when its last process ended. */
+  /** The persisted state of each member ID when its last process exited. */
   readonly #seen = new Map<
     string,
     { readonly hardTerm: number; readonly term: number; readonly index: number }
   >();
   readonly #committed = new Map<ClusterId, LogEntry[]>();
-  /** The minor version that each cluster has: that of its oldest member, and never less than before. */
+  /** The minor version of each cluster. It is that of the oldest member, and never decreases. */
   readonly #minors = new Map<ClusterId, number>();
   #requests = 0;
   #looking = false;
@@ -86,7 +86,7 @@ export class EtcdWorld {
     return undefined;
   }
 
-  /** The process that listens, or will, for clients at that URL. */
+  /** The process that listens, or will listen, for clients at that URL. */
   atClientURL(url: string): SimEtcd | undefined {
     for (const process of this.#processes) {
       if (process.conf.advertiseClientURLs.includes(url)) return process;
@@ -94,13 +94,15 @@ export class EtcdWorld {
     return undefined;
   }
 
-  /** Where `asker` finds the member with that id; nowhere when somebody else answers at its URL. */
+  /**
+   * Returns the process that `asker` reaches as member `id`, or undefined if a different member listens at that URL.
+   */
   memberProcess(asker: SimEtcd, id: MemberId): SimEtcd | undefined {
     const row = asker.members.find((each) => each.id === id);
     const url = row?.peerURLs[0];
     const found = url === undefined ? undefined : this.atPeerURL(url);
     if (found !== undefined) return this.#isMember(found, asker, id) ? found : undefined;
-    // Somebody whom it has not heard of yet, or who is not yet, or no longer, where the list says: it connects by itself.
+    // A member that `asker` does not know yet, or that is not at its listed URL, opens the connection itself.
     for (const process of this.#processes) {
       if (process.raft === undefined || !this.#isMember(process, asker, id)) continue;
       if (url === undefined || this.#finds(process, asker)) return process;
@@ -113,7 +115,7 @@ export class EtcdWorld {
     return row !== undefined && this.atPeerURL(row.peerURLs[0]!) === other;
   }
 
-  /** A process knows who it is, and has not done anything yet. */
+  /** Called when a process has determined its ID, before it does anything else. */
   starting(process: SimEtcd, disk: EtcdDisk, emptyDisk: boolean): void {
     const key = `${disk.clusterId} ${disk.memberId}`;
     const seen = this.#seen.get(key);
@@ -140,12 +142,12 @@ export class EtcdWorld {
     this.#remember(disk);
   }
 
-  /** `own`: what it is where nobody has raised it yet. */
+  /** Returns `own` if the cluster version has not been set yet. */
   minorOf(clusterId: ClusterId, own: number): number {
     return this.#minors.get(clusterId) ?? own;
   }
 
-  /** The leader's part, once it reaches every member. */
+  /** The leader raises the cluster version once it reaches every member. */
   #raiseMinor(leader: SimEtcd): void {
     const { clusterId } = leader.disk!;
     const members = leader.members.map(({ id }) => this.memberProcess(leader, id));
@@ -199,7 +201,7 @@ export class EtcdWorld {
         if (link === undefined) process.links.set(id, { sinceMs: nowMs, lastMs: nowMs });
         else link.lastMs = nowMs;
       } else if (link !== undefined) {
-        // A process that has ended resets its connections; one that is silent is waited for.
+        // An exited process resets its connections immediately. A silent one must time out.
         if (other === undefined || nowMs - link.lastMs > linkSilenceMs) process.links.delete(id);
       }
     }

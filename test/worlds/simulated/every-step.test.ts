@@ -1,6 +1,6 @@
 /**
- * A repair is struck at each of its steps: the agent is killed, the host loses power, etcd is killed, right after every act,
- * half way through it, and before it. Whenever that is, the node is repaired in the end, and nothing is lost meanwhile.
+ * Injects a fault at every step of a repair: an agent kill, a power loss or an etcd kill, before, during and after each
+ * action. In every case the node must be repaired and no data may be lost.
  */
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -11,7 +11,7 @@ import { type Strike, strikesAt } from './strikes.js';
 
 interface Struck extends Repair {
   readonly name: string;
-  /** Every how many-th blow is struck, where another repair has much the same steps and gets all blows. */
+  /** Injects only every nth fault. Greater than 1 if another repair has similar steps and gets every fault. */
   readonly stride: number;
 }
 
@@ -45,7 +45,7 @@ const repairs: readonly Struck[] = [
   },
 ];
 
-/** A bug that shows only where a repair is interrupted: an entry that is not in the journal yet is not seen. */
+/** A bug that only an interrupted repair reveals: the agent ignores a member entry that is not in its journal yet. */
 const entryForgotten: ClusterOptions['parts'] = (core) => ({
   plan: (observed) => {
     const { cluster, journal, me } = observed;
@@ -56,27 +56,27 @@ const entryForgotten: ClusterOptions['parts'] = (core) => ({
   },
 });
 
-/** Of the log of a failure. */
+/** The number of log lines printed for a failure. */
 const logLinesMax = 80;
-/** One that fails is enough to look into, and a second to compare it with. */
+/** One failure to debug, and a second for comparison. */
 const failuresMax = 2;
 
 const { stackTraceLimit } = Error;
 beforeAll(() => {
-  // Code under test makes and drops thousands of errors.
+  // The code under test creates and discards thousands of errors.
   Error.stackTraceLimit = 0;
 });
 afterAll(() => {
   Error.stackTraceLimit = stackTraceLimit;
 });
 
-describe('a repair ends well, whatever is struck and whenever', () => {
+describe('a repair completes despite a fault at any step', () => {
   it.each(repairs.map((repair) => [repair.name, repair] as const))('%s', async (_, repair) => {
     const failed = await failuresOf(repair, repair.stride);
     expect(failed, failed.join('\n')).toEqual([]);
   });
 
-  it('and a bug that only an interruption shows is found', async () => {
+  it('a planted bug that needs an interrupted repair is detected', async () => {
     const [found] = await failuresOf(repairs[0]!, 1, entryForgotten);
     expect(found).toMatch(/^agent struck after .*\n.*not healed within/);
   });

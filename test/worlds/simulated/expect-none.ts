@@ -1,4 +1,4 @@
-/** Runs jobs, and says for people what is wrong with those that fail: a difference of long texts is not for them. */
+/** Runs jobs and reports failures as readable text, because a diff of long logs is unreadable. */
 import { availableParallelism } from 'node:os';
 import { expect } from 'vitest';
 import { runMany } from './run-many.js';
@@ -6,12 +6,12 @@ import type { Job, JobResult } from './seed-worker.js';
 import { tellFailure } from './tell-failure.js';
 
 const workers = Math.max(2, Math.min(availableParallelism(), 8));
-/** Enough to compare one with another. */
+/** Enough failures to compare them. */
 export const failuresMax = 3;
-/** Of the log of a failure. */
+/** The number of log lines printed for a failure. */
 const logLinesMax = 80;
 
-/** Those that failed; nothing more is begun after `atMost` of them, nor after `untilMs` of `performance.now()`. */
+/** Returns the failed jobs. Starts no new job after `atMost` failures, or once `performance.now()` passes `untilMs`. */
 export async function failuresOf(
   jobs: readonly Job[],
   atMost: number,

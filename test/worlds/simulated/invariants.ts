@@ -1,6 +1,6 @@
 /**
- * What must hold at every moment of a run, whatever happens. Each breach is noted with its number and its time; a run with
- * one has failed. I6, that everything ends healthy, is for run-seed.ts to see.
+ * The invariants that must hold at every moment of a run. Each violation is recorded with its number and time, and
+ * fails the run. run-seed.ts checks I6, that the cluster ends up healthy.
  */
 import { type ClusterId, type MemberId, quorum } from '@etcd-agent/etcd';
 import { AgentKnowledge } from './agent-knowledge.js';
@@ -26,53 +26,62 @@ interface MemberTruth {
   readonly by: 'bootstrap' | 'agent' | 'person';
 }
 
-/** One cluster, as its log has it. */
+/** The actual state of one cluster, derived from its committed log. */
 interface ClusterTruth {
   readonly members: Map<MemberId, MemberTruth>;
   /** When it last had a quorum. */
   quorumMs: number;
 }
 
-/** What an agent read before it acts may be this old when it takes effect. */
+/** The maximum age of an agent's observation when its action takes effect. */
 const staleMsMax = 5_000;
-/** A quorum that was lost this long ago is known to every agent. */
+/** Every agent knows of a quorum loss after this long. */
 const lossKnownMs = 10_000;
 /**
- * Where no quorum is left, and those that do not answer could have been one with this member, an etcd is started after five minutes, and
- * a minute after one of the others has answered. Not before.
+ * If quorum is lost and the unreachable agents could have formed a quorum with this member, its etcd must not start
+ * until five minutes have passed, or one minute after another agent has responded.
  */
 const unaskedMsMin = 290_000;
 const someUnaskedMsMin = 55_000;
 
-/** Between an agent's look at all peers and the question of the etcd that it starts then. */
+/** The maximum time between an agent's check of all peers and the peer query of the etcd that it then starts. */
 const mendedMsMax = 1_000;
-/** By when an agent has stopped what started under a former id: it may sleep for three minutes first. */
+/**
+ * Deadline for an agent to stop an etcd that started under an old ID. The agent may be suspended for three minutes
+ * first.
+ */
 const misledMsMax = 240_000;
 
 export class Invariants {
   readonly breaches: Breach[] = [];
-  /** A restore begins another one; what there was before may go on beside it. */
+  /** By cluster ID. A restore creates a new cluster, and the old one may keep running alongside it. */
   readonly #truths = new Map<string, ClusterTruth>();
-  /** When a voter was last seen well. */
+  /** When each voter was last seen healthy. */
   readonly #wellMs = new Map<MemberId, number>();
-  /** Whose etcd an agent is stopping, or has stopped. */
+  /** The nodes whose etcd an agent is stopping or has stopped. */
   readonly #stopping = new Set<string>();
   readonly #agentAdds: string[] = [];
   readonly #agentRemoves = new Set<string>();
-  /** How often agents have acted. */
+  /** The number of agent actions so far. */
   acts = 0;
-  /** When two hosts were last seen not to hear each other. */
+  /** When each pair of hosts was last seen partitioned. */
   readonly #apartMs = new Map<string, number>();
-  /** When the etcd of a host was last started. */
+  /** When each host's etcd was last started. */
   readonly #startedMs = new Map<string, number>();
   /**
-   * By cluster: the last entry that a quorum of voters had on disk when one of them started on a disk that was rolled back, and no agent
-   * could know. What follows it may be lost: no quorum has it.
+   * By cluster: the last index that a quorum of voters had on disk when one of them started on a rolled-back disk that
+   * no agent could detect. Later entries may be lost, because no quorum has them.
    */
   readonly #carriedIndex = new Map<string, number>();
-  /** Ids that a peer gave which nobody could have asked before; by when their processes are to be gone. */
+  /**
+   * Stale IDs obtained from a peer that the agent could not have queried, with the deadline for stopping their
+   * processes.
+   */
   readonly #misled = new Map<MemberId, number>();
-  /** Of those, the ids of a cluster to which the peers had just changed over, and the data that they began. */
+  /**
+   * The stale IDs that belong to a cluster to which the peers had just switched, and the data directories created under
+   * them.
+   */
   readonly #changedOver = new Set<MemberId>();
   readonly #begunOnNothing = new Set<EtcdDisk>();
   #hasLostWrites = false;
@@ -108,12 +117,12 @@ export class Invariants {
     },
   };
 
-  /** Nothing more is to be seen in this run: something is wrong, or writes are lost that nobody could save, and a person must choose. */
+  /** The run can stop: an invariant is violated, or writes were unavoidably lost and an operator must decide. */
   get isOver(): boolean {
     return this.breaches.length > 0 || this.#hasLostWrites;
   }
 
-  /** From now on agents run in it. */
+  /** Starts checking `cluster`, whose agents are now running. */
   watch(cluster: SimCluster): void {
     this.#cluster = cluster;
     this.#knowledge = new AgentKnowledge(cluster);
@@ -131,7 +140,7 @@ export class Invariants {
     observe();
   }
 
-  /** A cluster is known from the moment at which its coordinator has written it down. */
+  /** Tracks a cluster from the moment the coordinator records it. */
   #begin({ clusterId, members, underWay }: SimRecord): void {
     if (this.#truths.has(clusterId)) return;
     const truth: ClusterTruth = { members: new Map(), quorumMs: this.#cluster!.clock.nowMs };
@@ -143,13 +152,15 @@ export class Invariants {
     }
   }
 
-  /** What became of a key that was written and acknowledged. */
+  /** Whether an acknowledged key must still exist in the current cluster. */
   isKept(key: string): boolean {
     const { record, beginning } = this.#cluster!.coordinator;
     return this.#operations!.committedIn.get(key) === record.clusterId || beginning?.store.has(key) === true;
   }
 
-  /** Sees how things are: every second, and before each fault, so that nothing is thought lost longer than it is. */
+  /**
+   * Samples the cluster every second and before each fault, so that the duration of an outage is never overestimated.
+   */
   observe(): void {
     const cluster = this.#cluster!;
     for (const truth of this.#truths.values()) {
@@ -174,14 +185,14 @@ export class Invariants {
   }
 
   /**
-   * etcd takes its id from the first peer that answers it. One that is heard again in the moment between the agent's look and
-   * that question may know the former id only: no agent can help that, but it stops what has started so.
+   * etcd takes its ID from the first peer that responds. A peer that reconnects between the agent's check and that
+   * query may know only the old ID. No agent can prevent this, but it must stop an etcd that started this way.
    */
   #isMisled(node: string, former: MemberId): boolean {
     const cluster = this.#cluster;
     if (cluster === undefined) return false;
     const truth = this.#truthOf(former);
-    // Its peers have changed over to another cluster than the one that it was told to join.
+    // Its peers have switched to a different cluster than the one it was configured to join.
     if (
       truth !== undefined &&
       truth !== this.#truths.get(cluster.host(node).spec()?.cluster.clusterId ?? '')
@@ -189,7 +200,7 @@ export class Invariants {
       this.#changedOver.add(former);
       return true;
     }
-    // One that is a member still was given by whoever starts it, not by a peer that lags.
+    // An ID that is still a member was supplied by the caller that started etcd, not by a lagging peer.
     if (truth !== undefined) return false;
     return cluster.etcd.running().some(({ node: peer, disk }) => {
       const silentMs = Math.max(
@@ -223,7 +234,7 @@ export class Invariants {
         this.#mayChange(node, `promotes ${action.what}`);
         return;
       case 'stopEtcd':
-        // An operator's doing is not the agent's, and is written down by the coordinator.
+        // The operator requested this stop, and the coordinator records it.
         if (cluster.host(node).operates) return;
         this.#act(node, 'stopEtcd');
         this.#mayStop(node);
@@ -232,7 +243,7 @@ export class Invariants {
         this.#onFile(node, action.change);
         return;
       case 'startEtcd':
-        // Whether it may start shows in `started`.
+        // The `started` observer checks whether the start is allowed.
         return;
       case 'defragment':
         this.#act(node, action.kind);
@@ -258,7 +269,7 @@ export class Invariants {
       case 'add': {
         const { id, peerURLs, role } = command.member;
         const there = [...members.values()];
-        // etcd applies a change that it must refuse by then as no change.
+        // etcd applies a change that has become invalid as a no-op.
         if (there.some((member) => member.peerURLs.some((url) => peerURLs.includes(url)))) return;
         if (role === 'learner' && there.some((member) => member.role === 'learner')) return;
         const call = this.#agentAdds.indexOf(peerURLs.join());
@@ -288,7 +299,7 @@ export class Invariants {
     }
   }
 
-  /** Up to 3.3 a member ends for ever when it hears of a learner. */
+  /** On etcd 3.3 and older, a member crashes permanently when it applies a learner add. */
   #mayLearn(clusterId: ClusterId): void {
     const { etcd } = this.#cluster!;
     const old = etcd.running().filter(({ disk, learners }) => disk?.clusterId === clusterId && !learners);
@@ -307,7 +318,7 @@ export class Invariants {
       );
   }
 
-  /** The cluster that has this member. */
+  /** Returns the cluster that contains this member. */
   #truthOf(id: MemberId): ClusterTruth | undefined {
     for (const truth of this.#truths.values()) if (truth.members.has(id)) return truth;
     return undefined;
@@ -318,7 +329,10 @@ export class Invariants {
     return this.#well(voters, 0).length >= quorum(voters.length);
   }
 
-  /** Runs, and a member that may lead hears it: one that hears a quorum of those that run. Not all of these need hear each other. */
+  /**
+   * A voter is healthy if it is running and connected to a possible leader: a member that is connected to a quorum of
+   * running voters. Those voters need not all reach each other.
+   */
   #isWell(voter: MemberTruth, voters: readonly MemberTruth[]): boolean {
     const running = voters.filter((each) => this.#runs(each));
     if (running.length < quorum(voters.length) || !running.includes(voter)) return false;
@@ -347,7 +361,7 @@ export class Invariants {
     );
   }
 
-  /** Voters that are well, or were so `sinceMs` ago at most. */
+  /** The voters that are healthy now or were within the last `sinceMs`. */
   #well(voters: readonly MemberTruth[], sinceMs: number): readonly MemberTruth[] {
     const cluster = this.#cluster!;
     return voters.filter((voter) => {
@@ -377,7 +391,8 @@ export class Invariants {
     const { memberId, disk } = running;
     const { record } = cluster.coordinator;
     const spec = cluster.host(node).spec();
-    // One of a former cluster is to be stopped, and an agent that was not told yet stops what seems to be one.
+    // An etcd of a previous cluster must be stopped, and an agent with an outdated spec stops an etcd that looks like
+    // one.
     const isOfNow = disk === undefined || disk.clusterId === record.clusterId;
     // A hung etcd does not count toward any quorum.
     const isLive = !cluster.host(node).service.hanging;
@@ -385,7 +400,7 @@ export class Invariants {
       this.#mayChange(node, 'stops a live etcd');
       if (memberId !== undefined) this.#mayLose(node, memberId, 'stops');
     }
-    // What an agent stops is not well from now on, however lately it was.
+    // A member that an agent stops counts as unhealthy immediately, however recently it was healthy.
     if (memberId !== undefined) this.#wellMs.delete(memberId);
     this.#stopping.add(node);
   }
@@ -415,7 +430,8 @@ export class Invariants {
     const cluster = this.#cluster!;
     const { dataDir } = cluster;
     const { disk, operates } = cluster.host(node);
-    // Whose data an operation moves is for its own invariants, and what it was making may begin anew.
+    // OperationInvariants checks the data that an operation moves, and an operation may discard its own partial
+    // restore.
     if (operates && (kind === 'move' || path.startsWith(`${dataDir}/.restore-`))) return;
     if (kind === 'move' && (path === dataDir || path.startsWith(`${dataDir}/`)) && to !== undefined) {
       this.#act(node, 'quarantine');
@@ -430,7 +446,7 @@ export class Invariants {
     const id = disk.member(dataDir)?.memberId;
     const role = id === undefined ? undefined : this.#truthOf(id)?.members.get(id)?.role;
     const isOwn = path === dataDir || path.startsWith(`${dataDir}/member`);
-    // What a learner has is a copy, and nobody counts on it.
+    // A learner's data is only a copy, and no quorum depends on it.
     if (isOwn && role !== 'learner') this.#breach('I5', `${node} deletes ${path}`);
     else if (!isOwn && role !== 'voter')
       this.#breach('I5', `${node} deletes ${path} and is no verified voter`);
@@ -445,8 +461,8 @@ export class Invariants {
   }
 
   /**
-   * A disk that was rolled back may start only where no agent that answers remembers where the member was, and after those that could
-   * were waited for.
+   * etcd may start on a rolled-back disk only if no reachable agent has recorded a later position for the member, and
+   * only after waiting for the agents that might have.
    */
   #startsBehind(node: string, id: MemberId): void {
     const cluster = this.#cluster;
@@ -488,13 +504,13 @@ export class Invariants {
     const cluster = this.#cluster!;
     this.acts += 1;
     cluster.log.add(node, `does ${what}`);
-    // Now: the disk may be lost later, or be an older one.
+    // Check now, because the disk may be lost or rolled back later.
     const host = cluster.host(node);
     if (!host.obeys && !hasWrittenDecision(host, cluster.clock.nowMs))
       this.#breach('I8', `${node} does ${what} and wrote down no decision before`);
   }
 
-  /** Anything that is found outside of here. */
+  /** Records a violation that was detected outside this class. */
   note(invariant: Breach['invariant'], what: string): void {
     this.#breach(invariant, what);
   }

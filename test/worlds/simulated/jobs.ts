@@ -1,22 +1,22 @@
-/** What there is to run, as jobs for run-many.ts. */
+/** Builds the job lists for run-many.ts. */
 import { scenarios } from '../../scenarios/index.js';
 import { scenarioPlants } from './plants.js';
 import { simulatedPairs } from './run-pair.js';
 import type { Job } from './seed-worker.js';
 
-/** One version of each rule that differs: voters only, learners, and both ways of judging an add. */
+/** One version for each distinct behavior: no learners, learners, and both health checks for member add. */
 const versions = ['3.3.25', '3.4.23', '3.5.16', '3.5.30'];
 const versionWithoutLearners = '3.3.25';
 const managers = ['systemd', 'process'] as const;
-/** One run of so many is repeated: what makes runs differ is in all of them. */
+/** One run in this many is repeated. That is enough, because a source of nondeterminism affects all runs. */
 const repeatedEvery = 20;
 
-/** `kind`: of what is done to the cluster, see run-seed.ts. */
+/** `kind` is the seed prefix that selects the operator activity; see run-seed.ts. */
 export function seedJobs(from: number, count: number, plant?: string, kind = ''): Job[] {
   return Array.from({ length: count }, (_, index) => ({
     kind: 'seed' as const,
     seed: `${kind}${from + index}`,
-    // A planted bug is only to be found once.
+    // A planted bug only has to be detected once.
     twice: plant === undefined && (from + index) % repeatedEvery === 0,
     ...(plant === undefined ? {} : { plant }),
   }));
@@ -31,12 +31,14 @@ export function pairJobs(from: number, count: number, pattern = ''): Job[] {
 }
 
 /**
- * `once`: every scenario, versions in turn. `withoutLearners`: on a version that has none, those that had another one in turn; a restore
- * is much the same there. `all`: every scenario with every version.
+ * - `once`: every scenario, rotating through the versions.
+ * - `withoutLearners`: on 3.3, the scenarios that `once` runs on another version. Restores are skipped, because they
+ * behave much the same there.
+ * - `all`: every scenario on every version.
  */
 type Pass = 'once' | 'withoutLearners' | 'all';
 
-/** Service managers in turn. Of those that have their turn, a third is repeated. */
+/** Alternates the service managers. A third of the jobs in the `once` pass run twice. */
 export function scenarioJobs(pass: Pass): Job[] {
   return scenarios.flatMap(({ name, faults, needsLearners }, at) => {
     const isRestore = faults.some(({ fault }) => fault.kind === 'restore');
@@ -63,7 +65,7 @@ function inTurn(from: readonly string[], at: number): string {
   return from[at % from.length]!;
 }
 
-/** The scenario that shows a planted bug, with one version. */
+/** Returns the scenario that detects a planted bug, on one version. */
 export function scenarioPlantJobs(plant: string): Job[] {
   const { scenario } = scenarioPlants[plant]!;
   return scenarioJobs('all').flatMap((job) =>

@@ -1,4 +1,4 @@
-/** Joins that fail late, when the new member has its data already. */
+/** Joins that fail late, after the new member has received its data. */
 import { expect, test } from 'vitest';
 import { SimChance } from './chance.js';
 import { Invariants } from './invariants.js';
@@ -6,7 +6,7 @@ import { SimCluster } from './sim-cluster.js';
 import { SimFaults } from './sim-faults.js';
 import type { ServiceFlavour } from './sim-services.js';
 
-/** A cluster that has served for a while, one of its followers, and that node's member as its disk has it. */
+/** Starts a cluster and lets it run for a while. Returns one follower and the member ID on its disk. */
 async function world(flavour: ServiceFlavour) {
   const invariants = new Invariants();
   const cluster = await SimCluster.start({
@@ -32,7 +32,7 @@ async function world(flavour: ServiceFlavour) {
   return { invariants, cluster, faults, host, idOf, former, joins };
 }
 
-test('one that fails on a disk that has room for one copy beside the former data is followed by one that ends well', async () => {
+test('a failed join is retried successfully on a disk with space for only one copy besides the old data', async () => {
   const { invariants, cluster, faults, host, idOf, former, joins } = await world('systemd');
   host.freeBytes = () => (host.disk.members().length > 1 ? 100 : 300) * 1024 ** 2;
   await faults.make({ kind: 'corruptWal', on: 'follower' });
@@ -41,7 +41,7 @@ test('one that fails on a disk that has room for one copy beside the former data
   await faults.make({ kind: 'corruptWal', on: 'follower' });
   expect(await cluster.becomesHealthy(600_000), await cluster.complaint()).toBe(true);
   expect([former, joined]).not.toContain(idOf());
-  // What failed is gone; what the member had when its repair began is not.
+  // The data of the failed join is deleted. The data from before the repair is kept.
   expect(host.disk.members().map(({ disk }) => disk.memberId)).toEqual(
     expect.arrayContaining([former, idOf()]),
   );
@@ -49,7 +49,7 @@ test('one that fails on a disk that has room for one copy beside the former data
   expect(invariants.breaches).toEqual([]);
 });
 
-test('one that the agent has stopped is not tried again, though a stopped etcd no longer says how it failed', async () => {
+test('a failed join that the agent has stopped is not restarted, although the stop hides the failure', async () => {
   const { invariants, cluster, faults, joins } = await world('process');
   await faults.make({ kind: 'wipe', on: 'follower', etcd: 'killed' });
   await joins();

@@ -1,6 +1,9 @@
 /**
- * What must hold while another cluster is put in the place of this one, and ever after: I10, that only the newest cluster
- * acknowledges writes; I11, that under a hold nobody acts but the operation; I12, that only data of former clusters is moved aside for it.
+ * The invariants that hold during and after an operation that replaces the cluster, such as a restore.
+ *
+ * - I10: Only the newest cluster acknowledges writes.
+ * - I11: During a hold, only the operation acts.
+ * - I12: Only data of previous clusters is moved aside for the operation.
  */
 import { quorum } from '@etcd-agent/etcd';
 import type { Command } from './etcd-disk.js';
@@ -10,20 +13,21 @@ import type { SimProcess } from './sim-process.js';
 import type { SimRecord } from './sim-record.js';
 
 /**
- * By when an agent that runs, and can hear one that was told of a newer cluster, has ended the etcd of a former one: the other
- * may look at its spec 5 s later, this one at the other 7 s after that, and its etcd may hang for 5 s more.
+ * Deadline for a running agent to stop the etcd of a previous cluster, once it can reach a peer that knows of a newer
+ * one. The peer may read its spec 5 s later, this agent may poll the peer 7 s after that, and its etcd may hang for
+ * another 5 s.
  */
 const heardMsMax = 20_000;
 
 type Breach = (invariant: 'I10' | 'I11' | 'I12', what: string) => void;
 
 export class OperationInvariants {
-  /** By the keys of writers: in which cluster the write was committed. */
+  /** For each key that a writer put, the cluster that committed it. */
   readonly committedIn = new Map<string, string>();
   #firstWriteMs: number | undefined;
-  /** Since when a node could know without a break that there is a newer cluster than the one whose data it has. */
+  /** Since when each node has continuously been able to learn of a cluster newer than its data. */
   readonly #heard = new Map<string, { readonly sinceMs: number; readonly process: SimProcess }>();
-  /** There was an operation. */
+  /** Whether any operation has started. */
   #begun = false;
 
   constructor(
@@ -31,7 +35,7 @@ export class OperationInvariants {
     private readonly breach: Breach,
   ) {}
 
-  /** The record names another cluster than before, or the same one in another operation. */
+  /** Called when the record names a new cluster, or the same cluster in a new operation. */
   onRecord({ underWay }: SimRecord): void {
     if (underWay === undefined) return;
     this.#begun = true;
@@ -39,7 +43,7 @@ export class OperationInvariants {
     this.#heard.clear();
   }
 
-  /** `voters`: the nodes whose members vote in that cluster now. */
+  /** `voters` lists the nodes that are currently voters of that cluster. */
   onCommitted(clusterId: string, command: Command, voters: readonly string[]): void {
     if (command.kind === 'put') this.committedIn.set(command.key, clusterId);
     if (!this.#begun || !isWrite(command)) return;
@@ -49,7 +53,7 @@ export class OperationInvariants {
       return;
     }
     if (this.#firstWriteMs === undefined) return;
-    // Those that cannot have heard of it go on, where they are a quorum of it.
+    // Nodes that cannot know of the new cluster keep serving if they form a quorum of the old one.
     const unheard = voters.filter((node) => !this.#hasHeard(node));
     if (unheard.length < quorum(voters.length))
       this.breach('I10', `cluster ${clusterId} acknowledges ${command.kind} beside a newer one`);
@@ -113,7 +117,7 @@ export class OperationInvariants {
     if (!isFormer && !isOwn) this.breach('I12', `${node} moves data of ${disk.clusterId} aside`);
   }
 
-  /** It was moved aside by an operation: no repair's, and never deleted. */
+  /** Whether an operation, rather than a repair, moved this path aside. Such data is never deleted. */
   isOfOperation(path: string): boolean {
     return this.cluster.coordinator.operations.some((id) => path.includes(`.quarantine-${id}`));
   }
@@ -123,7 +127,9 @@ export class OperationInvariants {
     return heard !== undefined && this.cluster.clock.nowMs - heard.sinceMs >= heardMsMax;
   }
 
-  /** The process of its agent, where that was told of the newest cluster itself, or hears one that was. */
+  /**
+   * Returns the node's agent process if that agent has the spec of the newest cluster or can reach a peer that has it.
+   */
   #hears(node: string): SimProcess | undefined {
     const process = this.#agentOf(node);
     if (process === undefined) return undefined;

@@ -1,9 +1,12 @@
-/** A round in which an operator restores the cluster, and perhaps takes that back, while hosts, agents and the coordinator fail. */
+/**
+ * A round in which an operator restores the cluster, and sometimes undoes the restore, while hosts, agents and the
+ * coordinator fail.
+ */
 import type { Fault, Target, TimedFault } from '../../scenarios/scenario.js';
 import type { SimChance } from './chance.js';
 import type { Round } from './schedule.js';
 
-/** A restore that nothing disturbs is over by then. */
+/** Upper bound on the duration of a restore without faults. */
 const restoreMs = 6_000;
 const againMs = 60_000;
 

@@ -1,7 +1,7 @@
 /**
- * A restore of a whole cluster is struck at each of its steps, and the undoing of one: an agent is killed, its host loses power, right
- * after every change of a file and every start and stop of etcd, half way through it, and before it; the coordinator ends as it sends a
- * call, as an answer comes, and as it has written down what it does. Run again it ends well, and nothing is lost.
+ * Injects a fault at every step of a cluster restore and of its undo. An agent is killed or its host loses power
+ * before, during and after every file change and every start and stop of etcd. The coordinator is killed when it sends
+ * a call, receives a response or writes its record. The resumed operation must complete without data loss.
  */
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -10,7 +10,7 @@ import { type Blow, type Operation, type OperationVerdict, runOperation } from '
 import { type Strike, strikesAt } from './strikes.js';
 
 interface Struck extends Operation {
-  /** Every how many-th blow is struck, where another run has the same steps and gets all blows. */
+  /** Injects only every nth fault. Greater than 1 if another run has the same steps and gets every fault. */
   readonly stride: number;
 }
 
@@ -19,24 +19,27 @@ const operations: readonly Struck[] = [
   { kind: 'restore', version: '3.3.25', flavour: 'process', stride: 12 },
   { kind: 'undo', version: '3.4.23', flavour: 'systemd', stride: 6 },
 ];
-/** An agent is killed after each step. What loses power there, and what falls before a step, is much the same: every so many-th. */
+/**
+ * The agent is killed after every step. Power losses and faults before a step have similar effects, so only every nth
+ * is injected.
+ */
 const likeStride = 6;
 
-/** Of the log of a failure. */
+/** The number of log lines printed for a failure. */
 const logLinesMax = 80;
-/** One that fails is enough to look into, and a second to compare it with. */
+/** One failure to debug, and a second for comparison. */
 const failuresMax = 2;
 
 const { stackTraceLimit } = Error;
 beforeAll(() => {
-  // Code under test makes and drops thousands of errors.
+  // The code under test creates and discards thousands of errors.
   Error.stackTraceLimit = 0;
 });
 afterAll(() => {
   Error.stackTraceLimit = stackTraceLimit;
 });
 
-describe('struck at any step, an operation is gone on with and ends well', () => {
+describe('an operation resumes and completes after a fault at any step', () => {
   it.each(operations.map((each) => [`${each.kind}, etcd ${each.version}`, each] as const))(
     '%s',
     async (_, each) => {
@@ -70,7 +73,7 @@ function blowsAt({ steps, commandSteps }: OperationVerdict): Blow[] {
       strikes.filter((strike) => !isFirst(strike)),
       likeStride,
     ),
-    // All nodes are asked the same.
+    // All nodes receive the same calls, so one node is enough.
     ...commandSteps.flatMap((what, step) =>
       /etcd0$/.test(what) || what.startsWith('record') ? [{ victim: 'coordinator' as const, step }] : [],
     ),

@@ -1,12 +1,12 @@
 /**
- * A person at work. A repair by hand, as the runbook says: stop etcd, remove the member, move the data away, add it again,
- * write etcd.conf, start. And room for etcd, after which the alarm is disarmed; and an entry that is added by mistake.
+ * Manual operator actions: the runbook repair (stop etcd, remove the member, move the data aside, add the member again,
+ * write etcd.conf, start etcd), disarming NOSPACE after freeing space, and adding a member by mistake.
  */
 import { type EtcdAdmin, replaceValues } from '@etcd-agent/etcd';
 import type { SimCluster } from './sim-cluster.js';
 import { SimProcess } from './sim-process.js';
 
-/** A person needs some seconds between two commands. */
+/** The operator's delay between two commands. */
 const handMs = 4_000;
 const tries = 20;
 const nobodysPeerURL = 'https://10.0.0.99:2380';
@@ -28,7 +28,7 @@ export async function makeRoom(cluster: SimCluster, node: string): Promise<void>
   }
 }
 
-/** An entry for a host that there is none of. */
+/** Adds a member entry for a host that does not exist. */
 export async function addForNobody(cluster: SimCluster): Promise<void> {
   const person = cluster.clock.forProcess(new SimProcess('person'));
   cluster.byHand.add(nobodysPeerURL);

@@ -1,4 +1,4 @@
-/** A bug that is planted into healing is found by the simulation: that it finds none otherwise says something. */
+/** Checks that the simulation detects planted bugs. Otherwise, passing seeds would prove nothing. */
 import { describe, expect, it } from 'vitest';
 import { changePlants } from './change-plants.js';
 import { failuresOf } from './expect-none.js';
@@ -8,16 +8,19 @@ import { plants, scenarioPlants } from './plants.js';
 import { maintenanceSeed, operatedBy } from './run-seed.js';
 
 const minutes = 60_000;
-/** A planted bug shows within so many seeds. */
+/** A planted bug must be detected within this many seeds. */
 const plantedSeedsMax = 500;
-/** Where those that hide begin: just before the first seed that has shown them, which saves the runs up to there. */
+/**
+ * Start seeds for bugs that are rarely triggered. Each is just before the first seed known to detect the bug, which
+ * saves the earlier runs.
+ */
 const plantedFrom: Readonly<Record<string, number>> = {
   lockTrusted: 60,
   rolledBackStarted: 240,
   topologyAsInitialCluster: 55,
 };
 
-describe('a bug that is planted is found', () => {
+describe('the simulation detects a planted bug', () => {
   it.each([...Object.keys(plants), ...Object.keys(changePlants)])(
     '%s',
     { timeout: 20 * minutes },
@@ -41,12 +44,12 @@ describe('a bug that is planted is found', () => {
     }
   });
 
-  it(`${Object.keys(scenarioPlants).join(', ')}: each by its scenario`, {
+  it(`${Object.keys(scenarioPlants).join(', ')}: each in its designated scenario`, {
     timeout: 20 * minutes,
   }, async () => {
     const jobs = Object.keys(scenarioPlants).flatMap(scenarioPlantJobs);
     const { failed } = await failuresOf(jobs, jobs.length);
-    // As text, so that what came instead of a breach can be read.
+    // Compared as text, so that an unexpected failure is readable.
     const found = failed.map(({ job, failures }) => `${job.plant}: ${failures[0]}`);
     const wanted = Object.entries(scenarioPlants).map(
       ([plant, { breaks }]) => `${plant}: (${[breaks].flat().join('|')}) at `,

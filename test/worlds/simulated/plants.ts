@@ -1,6 +1,6 @@
 /**
- * Classic bugs of healing, each as the replacement of one part, to show that the simulation finds it. Most lie about what is
- * seen: a guard that is told that all is well is a guard that is not there.
+ * Planted bugs in healing. Each replaces one part of the agent, to show that the simulation detects it. Most falsify
+ * the observed state, because a guard that always sees a healthy cluster is effectively disabled.
  */
 import type { AgentCore, HealParts } from './agent-core.js';
 import type { Breach } from './invariants.js';
@@ -18,7 +18,7 @@ export const plants: Readonly<Record<string, Plant>> = {
     return { ...observed, cluster: { ...cluster, healthy: cluster.members.map(({ id }) => id) } };
   }),
 
-  /** What a person would try first: start it again, permit and all. */
+  /** The naive fix: restarts etcd on an empty data directory, with a first-start permit. */
   emptyStart: (core) => ({
     plan: (observed) => {
       const gone = observed.data.begun && observed.data.wal.kind === 'none' && observed.journal === undefined;
@@ -45,7 +45,7 @@ export const plants: Readonly<Record<string, Plant>> = {
     },
   }),
 
-  /** Room is made before there is a replacement. */
+  /** Deletes the data before there is a replacement member. */
   wipeBeforeRemove: (core) => ({
     executors: {
       ...core.healExecutors,
@@ -56,15 +56,15 @@ export const plants: Readonly<Record<string, Plant>> = {
     },
   }),
 
-  /** What was seen before the lock was waited for is acted on. */
+  /** Acts on an observation made before the lock was acquired. */
   lockTrusted: () => ({ decideAgain: false }),
 
-  /** A WAL is there, so it is started. */
+  /** Starts etcd on any WAL, even a rolled-back one. */
   rolledBackStarted: lying((observed) =>
     observed.disk.kind === 'checked' ? { ...observed, disk: { ...observed.disk, behind: false } } : observed,
   ),
 
-  /** The members as the operator once wrote them. */
+  /** Joins with the members from the original topology instead of the current member list. */
   topologyAsInitialCluster: (core) => ({
     executors: {
       ...core.healExecutors,
@@ -87,7 +87,10 @@ export const plants: Readonly<Record<string, Plant>> = {
   }),
 };
 
-/** One that the seeds do not show, with a part of the name of a scenario that does, and what it breaks there: one of these. */
+/**
+ * A bug that the seeds do not detect. `scenario` is part of the name of a scenario that does, and that run must violate
+ * one of `breaks`.
+ */
 interface ScenarioPlant {
   readonly plant: Plant;
   readonly scenario: string;
@@ -95,28 +98,28 @@ interface ScenarioPlant {
 }
 
 export const scenarioPlants: Readonly<Record<string, ScenarioPlant>> = {
-  /** Whatever is installed is started. */
+  /** Starts any installed etcd version. */
   minorSkipped: {
     plant: lying((observed) => ({ ...observed, me: { ...observed.me, versionObjection: undefined } })),
     scenario: 'that skips minor versions',
     breaks: 'I13',
   },
 
-  /** Nobody answers, so nobody objects. */
+  /** Treats the absence of any peer response as permission to start. */
   aloneIsEnough: {
     plant: lying((observed) => ({ ...observed, durations: { ...observed.durations, unasked: 400_000 } })),
     scenario: 'and on a host that comes back last',
     breaks: 'I4',
   },
 
-  /** Somebody answers and does not object, so nobody does. */
+  /** Treats one peer without an objection as permission to start. */
   oneIsEnough: {
     plant: lying((observed) => ({ ...observed, durations: { ...observed.durations, someUnasked: 400_000 } })),
     scenario: 'and on a host that comes back soon after one that was away',
     breaks: 'I4',
   },
 
-  /** The minute for those that are silent beside others runs while all are. */
+  /** Starts the one-minute wait for the remaining peers while no peer has responded yet. */
   minuteWhileAlone: {
     plant: lying((observed) => ({
       ...observed,
@@ -126,21 +129,21 @@ export const scenarioPlants: Readonly<Record<string, ScenarioPlant>> = {
     breaks: 'I4',
   },
 
-  /** A newer cluster is none of this node's business until somebody tells it. */
+  /** Ignores a newer cluster until this node receives its spec. */
   fenceIgnored: {
     plant: withRule('fence', () => () => none),
     scenario: 'a majority that was left out',
     breaks: 'I10',
   },
 
-  /** What an operator does is none of this agent's business. */
+  /** Ignores the hold of an operation. */
   holdIgnored: {
     plant: withRule('operation', () => () => none),
     scenario: 'all hosts lose power in the middle of a restore',
     breaks: 'I11',
   },
 
-  /** One rule is asked before the hold is. */
+  /** Evaluates the start rule before the hold. */
   holdIgnoredByStart: {
     plant: withRule('operation', ({ operation, startEtcd }) => (observed) => {
       const outcome = startEtcd!(observed);
@@ -150,7 +153,7 @@ export const scenarioPlants: Readonly<Record<string, ScenarioPlant>> = {
     breaks: 'I11',
   },
 
-  /** A WAL is there, so it is started. */
+  /** Starts etcd on the WAL of a previous cluster. */
   formerStarted: {
     plant: lying((observed) => {
       const { data, me } = observed;
@@ -162,7 +165,7 @@ export const scenarioPlants: Readonly<Record<string, ScenarioPlant>> = {
     breaks: 'I10',
   },
 
-  /** Whatever lies in the way is taken for data of before. */
+  /** Treats the data of any other cluster as data of a previous cluster. */
   everythingIsFormer: {
     plant: lying((observed) => {
       const { data, me } = observed;
@@ -171,7 +174,7 @@ export const scenarioPlants: Readonly<Record<string, ScenarioPlant>> = {
       return { ...observed, me: { ...me, former: [...me.former, data.wal.clusterId] } };
     }),
     scenario: 'data of another cluster is not moved aside',
-    // Either the operation moves it, or before that the agent, for it is fenced.
+    // Either the operation moves the data, or the fenced agent does so first.
     breaks: ['I6', 'I12'],
   },
 };

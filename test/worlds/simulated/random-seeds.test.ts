@@ -1,6 +1,6 @@
 /**
- * Clusters with the faults of seeds that nobody has run before: new ones every time, as many as there is time for. A failure says how
- * its seed is run again, to the letter. It is seldom of the change at hand: continuous integration tells it and goes on.
+ * Runs new random seeds, as many as time allows. A failure prints the command that reproduces it exactly. It is rarely
+ * caused by the change under test, so CI reports it without failing.
  */
 import { randomInt } from 'node:crypto';
 import { expect, it } from 'vitest';
@@ -11,14 +11,14 @@ import { maintenanceSeed, operatedBy } from './run-seed.js';
 const minuteMs = 60_000;
 const atMostMs = 3 * minuteMs;
 const seedsMax = 2_000;
-/** Seeds that restore the whole cluster take longer: one for so many others. */
+/** Restore seeds take longer, so only one runs per this many ordinary seeds. */
 const restoresEvery = 50;
 const changesEvery = 5;
 const maintenanceEvery = 20;
-/** Far from those that are run every time. */
+/** Far from the fixed seeds of seeds.test.ts. */
 const [lowest, highest] = [1_000_000, 1_000_000_000];
 
-it('new seeds break no invariant', { timeout: atMostMs + 20 * minuteMs }, async () => {
+it('new random seeds violate no invariant', { timeout: atMostMs + 20 * minuteMs }, async () => {
   const from = randomInt(lowest, highest);
   process.stderr.write(`simulated: new seeds from ${from} on: npm run sim -- --from ${from}\n`);
   const jobs = seedJobs(from, seedsMax).flatMap((job, at) => [

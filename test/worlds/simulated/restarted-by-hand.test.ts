@@ -1,4 +1,4 @@
-/** An operator has a member restarted, and somebody else stops it a moment later. */
+/** The coordinator restarts a member, and an operator stops it manually a moment later. */
 import { expect, test } from 'vitest';
 import { SimChance } from './chance.js';
 import { Invariants } from './invariants.js';
@@ -6,7 +6,7 @@ import { SimCluster } from './sim-cluster.js';
 import { SimFaults } from './sim-faults.js';
 
 test.each([300, 600, 900, 1_200])(
-  'stopped %d ms later it is started again, and not replaced',
+  'a member stopped manually %d ms after a rolling restart is started again, not replaced',
   async (laterMs) => {
     const invariants = new Invariants();
     const cluster = await SimCluster.start({

@@ -1,18 +1,20 @@
-/** Runs jobs on child processes, a few at a time, and hands over each result as it comes. */
+/** Runs jobs on a pool of child processes and reports each result as it arrives. */
 import { fork } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Job, JobResult } from './seed-worker.js';
 
 export interface ManyOptions {
-  /** Child processes at once. */
+  /** The number of concurrent child processes. */
   readonly workers: number;
   readonly onResult: (result: JobResult) => void;
-  /** Asked before each job: nothing more is begun when it says so. */
+  /** Checked before each job. No new job starts once it returns true. */
   readonly enough?: () => boolean;
 }
 
-/** One job that takes longer has hung: jobs run at the lowest priority, beside others. */
+/**
+ * A job that takes longer is considered hung. The limit is generous because jobs share the CPU at the lowest priority.
+ */
 const jobMsMax = 900_000;
 
 export async function runMany(
@@ -41,14 +43,15 @@ export async function runMany(
 type Worker = ReturnType<typeof fork>;
 
 function startWorker(): Worker {
-  // What a run makes lives as long as the run: fewer collections, a twentieth less CPU.
+  // A run's allocations live as long as the run. A larger young generation means fewer collections and saves 5% CPU.
   const execArgv = ['--max-semi-space-size=64'];
-  // The Node that the packages carry runs it where it is at hand, a fifth faster than Node 20: the logs are the same.
+  // Uses the Node runtime bundled with the packages if available. It is 20% faster than Node 20 and produces the same
+  // logs.
   const execPath = process.env.ETCD_AGENT_TEST_RUNTIME ?? process.execPath;
   return fork(workerFile(), { stdio: ['ignore', 'inherit', 'inherit', 'ipc'], execPath, execArgv });
 }
 
-/** Beside this file where it was compiled; in dist where the sources are run. */
+/** The worker is next to this file in compiled code, and in dist when running from source. */
 function workerFile(): string {
   const beside = resolve(import.meta.dirname, 'seed-worker.js');
   return existsSync(beside)

@@ -1,4 +1,4 @@
-/** One restore of a whole cluster, or the undoing of one, with one blow at most, and the same eyes on it as a seed has. */
+/** Runs one cluster restore or undo with at most one injected fault, and checks the same invariants as a seed. */
 
 import { SimChance } from './chance.js';
 import type { EtcdDisk } from './etcd-disk.js';
@@ -14,11 +14,14 @@ export interface Operation {
   readonly flavour: ClusterOptions['flavour'];
 }
 
-/** At an act of one host; or at a step of the coordinator's command: a call that is sent, an answer that arrives, the record. */
+/**
+ * A fault at an action of one host, or at a coordinator step: sending a call, receiving a response or writing the
+ * record.
+ */
 export type Blow = Strike | { readonly victim: 'coordinator'; readonly step: number };
 
 export interface OperationVerdict extends Verdict {
-  /** What the agent of the struck host did. */
+  /** The actions of the target host's agent. */
   readonly steps: readonly RepairAct[];
   readonly commandSteps: readonly string[];
 }
@@ -28,7 +31,7 @@ const watchMs = 1_000;
 const warmUpMs = 2_500;
 const operationMsMax = 120_000;
 const healMsMax = 60_000;
-/** Of the coordinator, and until a person has read what failed. */
+/** The delay before the operator reruns a killed or failed command. */
 const awayMs = 1_000;
 
 export async function runOperation(
@@ -38,7 +41,7 @@ export async function runOperation(
   const seed = `${version} ${kind}`;
   const invariants = new Invariants();
   const watch = new RepairWatch(blow?.victim === 'coordinator' ? undefined : blow);
-  /** All data that was in the place of the struck host's. */
+  /** Every data set that has been in the target host's data directory. */
   const held = new Set<EtcdDisk>();
   let keep = () => {};
   const cluster = await SimCluster.start({

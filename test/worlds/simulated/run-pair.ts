@@ -30,7 +30,7 @@ const writesMsMax = 4 * 60_000;
 const healthyMsMax = 15 * 60_000;
 const operatorMs = 20_000;
 
-/** A string says why the simulator cannot model the row. */
+/** A string says why the simulator cannot model the case. */
 const conditions: Readonly<Record<ConditionName, Inject | string>> = {
   nospace: 'no compact, defrag or alarm command',
   async 'nospace-with-maintenance'({ cluster }) {
@@ -86,7 +86,7 @@ export const simulatedPairs: readonly Pair[] = pairs.filter(
     typeof conditions[condition] !== 'string' && typeof missingParts[missing] !== 'string',
 );
 
-/** The rows that the simulator skips, with the reasons. */
+/** The cases that the simulator skips, with the reasons. */
 export const unmodelledRows: readonly string[] = Object.entries({ ...conditions, ...missingParts }).flatMap(
   ([name, row]) => (typeof row === 'string' ? [`${name} (${row})`] : []),
 );

@@ -1,4 +1,7 @@
-/** One repair from the loss to the end, with one blow at most, and the same eyes on it as a seed has. */
+/**
+ * Runs one repair from data loss to completion with at most one injected fault, and checks the same invariants as a
+ * seed.
+ */
 import type { Fault } from '../../scenarios/scenario.js';
 import { SimChance } from './chance.js';
 import type { EtcdDisk } from './etcd-disk.js';
@@ -12,21 +15,21 @@ import { type RepairAct, RepairWatch, type Strike } from './strikes.js';
 export interface Repair {
   readonly version: string;
   readonly flavour: ClusterOptions['flavour'];
-  /** What takes the data of one node of three. */
+  /** The fault that destroys the data of one of the three nodes. */
   readonly loss: Extract<Fault, { kind: 'wipe' | 'corruptWal' }>;
 }
 
 export interface RepairVerdict extends Verdict {
-  /** What the agent under repair did. */
+  /** The actions of the repairing agent. */
   readonly steps: readonly RepairAct[];
 }
 
-/** Agents begin no repair before they have watched for so long: over by the time of the loss. */
+/** Agents start no repair until they have observed the cluster for this long. It elapses before the data loss. */
 const watchMs = 1_000;
 const warmUpMs = 2_500;
 const healMsMax = 120_000;
 
-/** Without a strike: the repair as it is when nothing disturbs it. `parts`: what of healing is replaced. */
+/** Without an injected fault, the repair runs undisturbed. `parts` replaces parts of the healing logic. */
 export async function runRepair(
   { version, flavour, loss }: Repair,
   strike?: Strike,
@@ -35,7 +38,7 @@ export async function runRepair(
   const seed = `${version} ${loss.kind} ${loss.on}`;
   const invariants = new Invariants();
   const watch = new RepairWatch(strike);
-  /** All data that was on the host since the loss. */
+  /** Every data set that has been on the host since the loss. */
   const held = new Set<EtcdDisk>();
   let keep = () => {};
   const cluster = await SimCluster.start({

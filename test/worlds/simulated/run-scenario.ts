@@ -1,4 +1,4 @@
-/** One scenario in the simulated world, with the same eyes on it as a seed has. */
+/** Runs one scenario in the simulator and checks the same invariants as a seed. */
 import type { Scenario } from '../../scenarios/scenario.js';
 import { SimChance } from './chance.js';
 import { Invariants } from './invariants.js';
@@ -14,11 +14,11 @@ export interface ScenarioOptions {
   readonly seed: string;
 }
 
-/** How long nothing may happen where nothing may, and a wait must last. */
+/** How long the agents must stay idle in a `quiet` outcome and in a `waits` outcome. */
 const quietMs = 600_000;
 const waitMs = 180_000;
 
-/** `parts`: what of healing is replaced, to show that it is missed. */
+/** `parts` replaces parts of the healing logic with a planted bug. */
 export async function runScenario(
   scenario: Scenario,
   options: ScenarioOptions,

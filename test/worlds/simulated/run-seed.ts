@@ -1,6 +1,6 @@
 /**
- * One seed from beginning to end: its cluster, its faults, its verdict, and the log that another run of the same seed must
- * repeat to the letter.
+ * Runs one seed: builds its cluster, injects its faults and returns the verdict. Another run of the same seed must
+ * produce an identical log.
  */
 import { SimChance } from './chance.js';
 import { type Breach, Invariants } from './invariants.js';
@@ -13,23 +13,23 @@ import { SimWriters } from './sim-writers.js';
 export interface Verdict {
   readonly seed: string;
   readonly breaches: readonly Breach[];
-  /** Everything that happened. */
+  /** The full log of the run. */
   readonly log: string;
   readonly simulatedMs: number;
-  /** Membership calls, stops and moves by agents. */
+  /** The number of membership calls, stops and data moves by agents. */
   readonly acts: number;
 }
 
-/** A round that heals, heals within this time after its last fault. */
+/** A healable round must heal within this time after its last fault. */
 const healMsMax = 600_000;
-/** How long nothing may be done where the quorum is gone. */
+/** How long the agents must stay idle after quorum is lost. */
 const quietMs = 180_000;
-/** Ends of agents right after their own acts, per seed. */
+/** The maximum number of faults per seed that hit an agent right after its own action. */
 const dangersMax = 6;
-/** How likely an act is followed by a nap, in a round of naps. */
+/** The probability that an agent is suspended after an action, in a round with `briefSuspensions`. */
 const napDanger = 0.5;
 
-/** What seeds begin with in which an operator does something to the whole cluster. */
+/** The prefixes of seeds in which an operator acts on the whole cluster. */
 export const operatedBy: Readonly<Record<Operated, string>> = { restores: 'r', changes: 'c' };
 /** The prefix of the seeds that run-maintenance.ts runs. */
 export const maintenanceSeed = 'm';
@@ -38,7 +38,7 @@ export function operatedIn(seed: string): Operated | undefined {
   return (['restores', 'changes'] as const).find((each) => seed.startsWith(operatedBy[each]));
 }
 
-/** `planted`: what of the product is replaced, to show that it is missed. */
+/** `planted` replaces parts of the product with a planted bug. */
 export async function runSeed(
   seed: string,
   planted: Pick<ClusterOptions, 'parts' | 'engine'> = {},
@@ -65,7 +65,7 @@ export async function runSeed(
   const faults = await SimFaults.of(cluster);
   const writers = new SimWriters(cluster);
   try {
-    // What agents remember of each other's logs is on their disks soon after; and a bootstrap is over by then.
+    // Wait until the bootstrap has finished and the agents have persisted each other's log positions.
     await cluster.clock.runUntil(cluster.clock.nowMs + 15_000);
     for (const round of schedule.rounds) {
       endangered.cluster = cluster;
@@ -84,7 +84,7 @@ export async function runSeed(
   return { seed, breaches, log: cluster.log.text(), simulatedMs: cluster.clock.nowMs, acts };
 }
 
-/** What is not as the round demands, or undefined. */
+/** Returns a description of the failure, or undefined if the round ends as required. */
 async function runRound(
   cluster: SimCluster,
   faults: SimFaults,
@@ -124,8 +124,8 @@ export async function injectFaults(
 }
 
 /**
- * I1 once more, from outside: every acknowledged write is read back, but for those to a cluster that a person has given up since,
- * unless the snapshot had them: those are not there.
+ * Checks I1 again as a client, by reading back every acknowledged write. Writes to a cluster that an operator has since
+ * replaced must be absent, unless the snapshot contained them.
  */
 export async function everythingIsThere(
   cluster: SimCluster,
@@ -138,7 +138,7 @@ export async function everythingIsThere(
   for (const [key, value] of writers.acknowledged) {
     let found = await read(key);
     if (found instanceof Error) {
-      // It leads no longer, perhaps.
+      // The leader may have changed.
       admin.close();
       admin = await connect();
       found = await read(key);
@@ -154,7 +154,7 @@ export async function everythingIsThere(
   admin.close();
 }
 
-/** Ends agents, or puts them to sleep, right after they have begun to do something: between any two steps of a repair. */
+/** Kills or suspends agents right after they start an action, so that faults fall between any two steps of a repair. */
 export class Endangered {
   cluster: SimCluster | undefined;
   naps = false;
@@ -163,7 +163,7 @@ export class Endangered {
   constructor(
     private readonly schedule: Pick<Schedule, 'agentDanger'>,
     private readonly chance: SimChance,
-    /** Sees how things are, before they change. */
+    /** Samples the cluster state before the fault changes it. */
     private readonly observe: () => void,
   ) {}
 
@@ -171,7 +171,7 @@ export class Endangered {
     const { cluster, chance } = this;
     if (cluster === undefined || this.#left === 0) return;
     const host = cluster.host(node);
-    // What is written all the time says nothing of a repair.
+    // These files are written continuously and do not indicate a repair.
     const { events, positions, diskVerified, observedLog } = host.paths;
     if (action.kind === 'file' && [events, positions, diskVerified, observedLog].includes(action.change.path))
       return;

@@ -1,8 +1,11 @@
-/** Scenarios where etcd adds a voter at once: seeds.test.ts has a quarter of them so. */
+/**
+ * Runs the scenarios on an etcd that adds new members directly as voters. seeds.test.ts runs only a quarter of them
+ * that way.
+ */
 import { it } from 'vitest';
 import { expectNone } from './expect-none.js';
 import { scenarioJobs } from './jobs.js';
 
-it('scenarios end as they must with an etcd that knows no learners', { timeout: 2_400_000 }, async () => {
+it('scenarios reach their expected outcome on an etcd without learners', { timeout: 2_400_000 }, async () => {
   await expectNone(scenarioJobs('withoutLearners'));
 });

@@ -1,7 +1,7 @@
 /**
- * What a seed does to its cluster: which cluster it is, and rounds of faults, each of which must end well before the next
- * begins. Data is lost on fewer nodes than a quorum can spare, so that healing can be demanded; the rare last round that
- * takes the quorum's data demands that nothing is done.
+ * Chooses a seed's cluster and its rounds of faults. Each round must heal before the next begins. Data is lost on no
+ * more nodes than the quorum can tolerate, so healing is required. The exception is a rare last round that destroys the
+ * data of a majority, after which the agents must do nothing.
  */
 import type { HealingPolicy } from '@etcd-agent/protocol';
 import type { Fault, Target, TimedFault } from '../../scenarios/scenario.js';
@@ -16,28 +16,31 @@ export interface Schedule {
   readonly flavour: ServiceFlavour;
   readonly policy: Partial<HealingPolicy>;
   readonly rounds: readonly Round[];
-  /** How likely an act of an agent is followed by the end, or a long sleep, of that agent. */
+  /** The probability that an agent is killed or suspended right after an action. */
   readonly agentDanger: number;
 }
 
 export interface Round {
   readonly faults: readonly TimedFault[];
   readonly ends: 'healed' | 'quiet';
-  /** Acts of agents are followed by short naps of those agents, and by nothing worse: nothing more may be lost. */
+  /** Agents are only suspended briefly after their actions, because the round cannot tolerate another loss. */
   readonly naps?: true;
 }
 
 const versions = ['3.3.25', '3.4.23', '3.5.16', '3.5.30'];
-/** Clusters of three: what five can show that three cannot is seldom worth its three times longer run. */
+/** The share of three-node clusters. Five nodes take three times as long and rarely reveal more. */
 const threeShare = 0.85;
-/** Faults of one round begin within this time. */
+/** The faults of one round start within this time. */
 const spreadMs = 12_000;
 const quietShare = 0.06;
 const outShare = 0.08;
-/** Two of three about to be replaced at once: where a lock that is trusted shows. */
+/**
+ * The share of rounds in which two of three members need replacing at once. These detect an agent that relies on the
+ * lock alone.
+ */
 const twoShare = 0.3;
 
-/** What an operator does in a seed, beside which things fail. */
+/** The operator activity during which a seed's faults occur. */
 export type Operated = 'restores' | 'changes';
 
 export function scheduleOf(chance: SimChance, operated?: Operated): Schedule {
@@ -59,7 +62,7 @@ export function scheduleOf(chance: SimChance, operated?: Operated): Schedule {
     version,
     flavour: chance.happens(0.5) ? 'systemd' : 'process',
     policy: {
-      // Waiting for people is the same at a tenth of the time.
+      // Shorter grace periods for operators exercise the same logic in a tenth of the time.
       ...(chance.happens(0.8)
         ? { stoppedMs: 10_000, removedMs: 10_000, hangUptimeMs: 15_000, orphanMs: 20_000 }
         : {}),
@@ -75,7 +78,10 @@ type Harm = (chance: SimChance, on: Target, atMs: number) => TimedFault[];
 
 const at = (atMs: number, fault: Fault): TimedFault => ({ atMs, fault });
 
-/** What takes a member's data, or its membership: never on more nodes of a round than the others can carry. */
+/**
+ * Faults that destroy a member's data or membership. A round applies them to no more nodes than the quorum can
+ * tolerate.
+ */
 const losses: readonly (readonly [weight: number, harm: Harm])[] = [
   [5, (_, on, ms) => [at(ms, { kind: 'wipe', on, etcd: 'killed' })]],
   [4, (_, on, ms) => [at(ms, { kind: 'wipe', on, etcd: 'running' })]],
@@ -98,7 +104,7 @@ const losses: readonly (readonly [weight: number, harm: Harm])[] = [
     ],
   ],
   [1, (_, on, ms) => [at(ms, { kind: 'diverge', on })]],
-  // No loss, but a process that hangs is restarted only while the others are enough.
+  // Not a loss, but a hung process is restarted only while the other members have quorum.
   [2, (_, on, ms) => [at(ms, { kind: 'hang', on })]],
   [
     2,
@@ -121,7 +127,7 @@ const losses: readonly (readonly [weight: number, harm: Harm])[] = [
   ],
 ];
 
-/** What passes by itself, or by starting again: on any node at any moment. */
+/** Faults that clear by themselves or with a restart. They can hit any node at any time. */
 const nuisances: readonly (readonly [weight: number, harm: Harm])[] = [
   [3, (_, on, ms) => [at(ms, { kind: 'kill', on })]],
   [1, (_, on, ms) => [at(ms, { kind: 'stopByHand', on })]],
@@ -155,7 +161,7 @@ export function healableRound(chance: SimChance, names: readonly Target[]): Time
   const faults = victims.flatMap((on) =>
     weighted(chance, losses)(chance, on, together ? 0 : chance.between(0, spreadMs)),
   );
-  // Only one member whose keys alone differ is known to be wrong: a second loses its data instead.
+  // A diverged member can be identified only if it is the only one, so any second one is wiped instead.
   const [, ...others] = faults.filter(({ fault }) => fault.kind === 'diverge');
   for (const each of others) {
     const { on } = each.fault as Extract<Fault, { kind: 'diverge' }>;
@@ -173,7 +179,10 @@ export function nuisanceFaults(chance: SimChance, names: readonly Target[], coun
   ).flat();
 }
 
-/** One is out for a while, and another one loses its data meanwhile: the first is needed, or not, as the numbers say. */
+/**
+ * One node is down for a while, and another loses its data meanwhile. The cluster size determines whether the repair
+ * must wait for the first.
+ */
 function oneOut(chance: SimChance, names: readonly Target[]): TimedFault[] {
   const [out, victim] = chance.shuffled(names);
   const forMs = chance.between(25_000, 45_000);
@@ -187,8 +196,8 @@ function oneOut(chance: SimChance, names: readonly Target[]): TimedFault[] {
 }
 
 /**
- * Two of three lose their files and go on running: both may be replaced, and while one is, the other is the quorum. At times
- * under an alarm, when there is no lock.
+ * Two of three members lose their files but keep running. Both need replacing, and each is required for quorum while
+ * the other is replaced. Sometimes an alarm is active, which makes the lock unavailable.
  */
 function twoOfThree(chance: SimChance, names: readonly Target[]): Round {
   const [first, second] = chance.shuffled(names);

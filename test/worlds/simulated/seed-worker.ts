@@ -1,6 +1,6 @@
 /**
- * A child process that runs seeds and scenarios for run-many.ts. Many are run twice, as their jobs say: a run that cannot be
- * repeated proves nothing and cannot be looked into.
+ * A child process that runs seeds and scenarios for run-many.ts. Jobs can request a second run to check determinism,
+ * because a run that cannot be reproduced proves nothing and cannot be debugged.
  */
 import { scenarios } from '../../scenarios/index.js';
 import { changePlants, type Planted } from './change-plants.js';
@@ -12,7 +12,7 @@ import { runScenario } from './run-scenario.js';
 import { maintenanceSeed, runSeed, type Verdict } from './run-seed.js';
 import type { ServiceFlavour } from './sim-services.js';
 
-/** `twice`: a second run must give the same log. */
+/** If `twice` is set, a second run must produce the same log. */
 export type Job =
   | { readonly kind: 'seed'; readonly seed: string; readonly plant?: string; readonly twice: boolean }
   | {
@@ -34,17 +34,17 @@ export type Job =
 
 export interface JobResult {
   readonly job: Job;
-  /** Empty: it passed. */
+  /** Empty if the job passed. */
   readonly failures: readonly string[];
-  /** What happened up to the first failure; empty where there was none. */
+  /** The log up to the first failure. Empty if the job passed. */
   readonly log: string;
   readonly wallMs: number;
   readonly simulatedMs: number;
   readonly acts: number;
 }
 
-// Code under test makes and drops thousands of errors; their stacks would take a quarter of the time. Whoever fails is run again
-// with them.
+// The code under test creates and discards thousands of errors, and their stack traces would take a quarter of the run
+// time. A failed job is rerun with stack traces.
 const stackLinesOfFailures = 10;
 Error.stackTraceLimit = 0;
 
@@ -53,7 +53,7 @@ process.on('unhandledRejection', (error) => {
   escaped = error;
 });
 
-// Whoever asked is gone.
+// The parent process has exited.
 process.on('disconnect', () => process.exit());
 
 process.on('message', (job: Job) => {
@@ -62,12 +62,12 @@ process.on('message', (job: Job) => {
 
 async function run(job: Job): Promise<JobResult> {
   const result = await runOnce(job);
-  // A planted bug is to be found, and not looked into.
+  // A planted bug only has to be detected, not debugged.
   if (result.failures.length === 0 || job.plant !== undefined) return result;
   Error.stackTraceLimit = stackLinesOfFailures;
   const again = await runOnce(job);
   Error.stackTraceLimit = 0;
-  // One that cannot be repeated has failed all the same.
+  // A failure that does not reproduce still counts.
   return again.failures.length > 0 ? again : result;
 }
 

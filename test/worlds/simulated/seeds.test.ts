@@ -1,7 +1,7 @@
 /**
- * Hundreds of clusters, each with the faults that its seed gives, and every scenario: no invariant of healing is ever broken. What fails
- * says how it is run again. The seeds are the same every time, so that a failure is of the change at hand; random-seeds.test.ts
- * draws new ones.
+ * Runs hundreds of seeds and every scenario, and checks that no healing invariant is violated. A failure prints the
+ * command that reproduces it. The seeds are fixed, so a failure points to the change under test. random-seeds.test.ts
+ * runs new ones.
  */
 import { describe, expect, it } from 'vitest';
 import { scenarios } from '../../scenarios/index.js';
@@ -10,20 +10,20 @@ import { pairJobs, scenarioJobs, seedJobs } from './jobs.js';
 import { maintenanceSeed, operatedBy } from './run-seed.js';
 
 const seeds = 300;
-/** Each of them restores the whole cluster, under faults: they have shown mistakes. `npm run sim -- --restores` runs any number. */
+/** Regression seeds that restore the whole cluster under faults. `npm run sim -- --restores` runs any number. */
 const restores = [37, 42, 95, 141];
-/** Each of so many changes a running cluster, beside repairs: `npm run sim -- --changes` runs any number. */
+/** The number of seeds that change a running cluster during repairs. `npm run sim -- --changes` runs any number. */
 const changes = 60;
-/** An agent sleeps between the judgement of a restart and the restart. */
+/** An agent is suspended between approving a restart and performing it. */
 const sleepyRestart = 3_335;
-/** Two members are replaced without a lock, and a change of the leader comes in between. */
+/** Two members are replaced without a lock, with a leader change in between. */
 const withoutLock = 137_151_630;
 /** `npm run sim -- --maintenance` runs any number. */
 const maintenanceSeeds = 15;
 const minutes = 60_000;
 
-describe('whatever happens to a cluster', () => {
-  it(`breaks no invariant: ${seeds} seeds, and some in which an operator restores or changes it`, {
+describe('a cluster under random faults', () => {
+  it(`violates no invariant in ${seeds} seeds, plus seeds with restores and configuration changes`, {
     timeout: 40 * minutes,
   }, async () => {
     const jobs = restores.flatMap((seed) => seedJobs(seed, 1, undefined, operatedBy.restores));
@@ -40,7 +40,7 @@ describe('automatic maintenance', () => {
   });
 });
 
-describe('a condition and a missing part at once', () => {
+describe('a failure condition combined with an unavailable component', () => {
   it('writes return during every modelled pair of faults, and none is lost', {
     timeout: 40 * minutes,
   }, async () => {
@@ -49,11 +49,11 @@ describe('a condition and a missing part at once', () => {
 });
 
 describe('scenarios', () => {
-  it('have names of their own', () => {
+  it('have unique names', () => {
     expect(new Set(scenarios.map(({ name }) => name)).size).toBe(scenarios.length);
   });
 
-  it(`all ${scenarios.length} end as they must, versions of etcd in turn`, {
+  it(`all ${scenarios.length} reach their expected outcome, rotating through the etcd versions`, {
     timeout: 40 * minutes,
   }, async () => {
     await expectNone(scenarioJobs('once'));

@@ -1,6 +1,7 @@
 /**
- * What a person changes of a simulated cluster that runs: settings, the version, addresses, nodes. The steps are those of the
- * coordinator's commands, and its own engine restarts the members. Each begins with a look at what is left, and can be run again.
+ * Operator changes to a running simulated cluster: settings, version, addresses and nodes. The steps mirror the
+ * coordinator's commands, and its real engine restarts the members. Each change first checks what remains to be done,
+ * so it can be rerun.
  */
 import type { EtcdAdmin, Member } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
@@ -10,13 +11,13 @@ import { addressOf, movedAddress } from './sim-identities.js';
 import type { SimLink } from './sim-link.js';
 import { clientURLAt, peerURLAt, type SimRecord } from './sim-record.js';
 
-/** One command: it ends with its process. */
+/** The context of one command run. It stops when its process is killed. */
 interface LiveCommand {
   readonly cluster: SimCluster;
   readonly clock: Clock;
   readonly engine: RollingCore;
   readonly record: () => SimRecord;
-  /** Writes down what differs, tells every agent, and returns links to them. */
+  /** Records the change, sends the new spec to every agent and returns links to them. */
   readonly publish: (change: Partial<SimRecord>) => Promise<readonly SimLink[]>;
   readonly admin: (endpoint: string) => EtcdAdmin;
 }
@@ -33,12 +34,12 @@ export function changeSettings(heartbeatInterval: number): LiveChange {
   };
 }
 
-/** The package manager has put it on all hosts. */
+/** The package manager has already installed `version` on all hosts. */
 export function upgradeTo(version: string): LiveChange {
   return async (command) => {
     const links = await command.publish({});
     await restartPending(command, links);
-    // Until the last member has it, the cluster is one of the former version.
+    // The cluster keeps the previous version until the last member is upgraded.
     await command.publish({ version });
   };
 }
@@ -86,7 +87,7 @@ export function add(node: string): LiveChange {
   };
 }
 
-/** Never fewer than before, not for a moment either. */
+/** Adds before it removes, so that the cluster never shrinks below its original size. */
 export function replace(former: string, node: string): LiveChange {
   return async (command) => {
     await add(node)(command);
@@ -117,7 +118,7 @@ function drop(node: string): LiveChange {
   };
 }
 
-/** Members that were started with something else than they would start with now, one after the other. */
+/** Restarts, one at a time, the members whose running configuration is outdated. */
 async function restartPending(command: LiveCommand, links: readonly SimLink[]): Promise<void> {
   const { engine, clock } = command;
   const seen = await Promise.all(
@@ -134,7 +135,7 @@ async function restartPending(command: LiveCommand, links: readonly SimLink[]): 
     connect: async (endpoint) => command.admin(endpoint),
     changeMember: (member) => {
       const { node, call } = links.find((link) => link.node === member.node)!;
-      // What it uses of a link.
+      // Only the parts of a link that the engine uses.
       const link = { nodeAddress: { name: node }, call } as unknown as NodeLink;
       const { generation } = command.record();
       return engine.restartMember({
@@ -170,7 +171,7 @@ async function observe(command: LiveCommand): Promise<ClusterState> {
   };
 }
 
-/** One that moves is at its former place until it restarts. */
+/** A moving member stays at its old address until it restarts. */
 async function lookAt(command: LiveCommand, node: string): Promise<MemberState> {
   const [present, former] = await Promise.all(
     [movedAddress(node), addressOf(node)].map((address) => lookAtPlace(command, node, clientURLAt(address))),

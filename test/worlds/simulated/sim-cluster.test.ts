@@ -3,7 +3,7 @@ import { SimChance } from './chance.js';
 import { SimCluster } from './sim-cluster.js';
 import { SimFaults } from './sim-faults.js';
 
-test('is not healthy while a member has other keys, though nobody could raise an alarm for it', async () => {
+test("a simulated cluster is unhealthy while a member's keys differ, even without an alarm", async () => {
   const cluster = await SimCluster.start({
     chance: new SimChance('keys'),
     nodes: 3,
@@ -18,7 +18,7 @@ test('is not healthy while a member has other keys, though nobody could raise an
   const former = disk.member(dataDir);
   await faults.make({ kind: 'powerCut', on: 'all', forMs: 5_000 });
   await faults.make({ kind: 'diverge', on: 'follower' });
-  // Where no etcd starts again, agents take an hour to find it.
+  // Without an etcd restart, the agents take an hour to detect the divergence.
   expect(faults.longestMs - clock.nowMs).toBe(3_600_000);
   await clock.runUntil(clock.nowMs + 20_000);
   expect(await cluster.complaint()).toBe('the keys of the members differ');

@@ -1,6 +1,6 @@
 /**
- * A whole simulated cluster: hosts with agents and etcds, bootstrapped by the agents' own code, and what can be seen of it
- * from outside. What hurts it is in sim-faults.ts; what must hold of it, in invariants.ts.
+ * A simulated cluster: hosts with agents and etcds, bootstrapped by the real agent code, and its externally visible
+ * state. Faults are in sim-faults.ts and invariants in invariants.ts.
  */
 import { bootstrapMemberId, clusterIdOf, type Member } from '@etcd-agent/etcd';
 import {
@@ -32,7 +32,7 @@ import type { ServiceFlavour } from './sim-services.js';
 export interface ClusterOptions {
   readonly chance: SimChance;
   readonly nodes: 1 | 2 | 3 | 5;
-  /** "3.4.23" */
+  /** For example "3.4.23". */
   readonly version: string;
   readonly flavour: ServiceFlavour;
   readonly policy?: Partial<HealingPolicy>;
@@ -41,12 +41,12 @@ export interface ClusterOptions {
   readonly defragmentMs?: () => number;
   readonly observer: EtcdObserver;
   readonly parts?: (core: AgentCore) => Partial<HealParts>;
-  /** What of the coordinator's engine is replaced, to show that it is missed. */
+  /** Replaces parts of the coordinator's engine with a planted bug. */
   readonly engine?: (engine: RollingCore) => Partial<RollingCore>;
   readonly onAction: (node: string, action: AgentAction) => void;
 }
 
-/** Where everybody's clients and the operator sit: on no host of the cluster, and reached by all. */
+/** The host of the clients and the operator. It is outside the cluster and can reach every node. */
 const outsideHost = 'operator';
 const dataDir = '/var/lib/etcd/default.etcd';
 const adminMs = 1_000;
@@ -58,7 +58,7 @@ export class SimCluster {
   readonly etcd: EtcdModel;
   readonly hosts = new Map<string, SimHost>();
   readonly dataDir = dataDir;
-  /** Peer URLs that a person is adding at this moment: the invariants are about what agents add. */
+  /** Peer URLs that an operator is currently adding. The invariants cover only members that agents add. */
   readonly byHand = new Set<string>();
 
   readonly coordinator: SimCoordinator;
@@ -66,7 +66,7 @@ export class SimCluster {
 
   private constructor(
     readonly options: ClusterOptions,
-    /** What the coordinator tells each node now. */
+    /** The coordinator's current spec for each node. */
     readonly specs: Map<string, MemberSpec>,
     private readonly core: AgentCore,
     readonly engine: RollingCore,
@@ -89,7 +89,7 @@ export class SimCluster {
     this.coordinator = new SimCoordinator(this, chance.stream('coordinator'), first!);
   }
 
-  /** Bootstrapped and healthy, with an agent on every host. */
+  /** Returns a bootstrapped, healthy cluster with an agent on every host. */
   static async start(options: ClusterOptions): Promise<SimCluster> {
     const core = await agentCore();
     const engine = await rolling();
@@ -125,7 +125,7 @@ export class SimCluster {
     return host;
   }
 
-  /** A new one, which is enrolled and told what it is to be. Nothing happens where it is there. */
+  /** Creates and enrolls a host and gives it its spec. Does nothing if the host exists. */
   async addHost(node: string): Promise<void> {
     if (this.hosts.has(node)) return;
     const host = this.#newHost(node);
@@ -133,7 +133,7 @@ export class SimCluster {
     await host.reinstall(this.specs.get(node)!, 0);
   }
 
-  /** Those that have a host: a new one is in the topology before. */
+  /** The nodes that have a host. A new node appears in the topology before its host exists. */
   get nodes(): readonly string[] {
     return [...this.specs.keys()].filter((node) => this.hosts.has(node));
   }
@@ -155,12 +155,12 @@ export class SimCluster {
     return node;
   }
 
-  /** A client of one node's etcd, outside of the cluster. */
+  /** Returns a client of one node's etcd, by default from outside the cluster. */
   client(node: string, from = outsideHost): SimAdmin {
     return this.etcd.admin(from, this.specs.get(node)!.etcd.advertiseClientURLs[0]!, adminMs);
   }
 
-  /** Lets time pass until the promise is settled. */
+  /** Advances simulated time until the promise settles. */
   async settle<T>(promise: Promise<T>, limitMs: number): Promise<T> {
     let outcome: { value: T } | { error: unknown } | undefined;
     promise.then(
@@ -177,7 +177,7 @@ export class SimCluster {
     return outcome.value;
   }
 
-  /** The member list through the first node that gives a linearizable one. */
+  /** Returns the member list from the first node that serves a linearizable read. */
   async members(): Promise<readonly Member[] | undefined> {
     for (const node of this.nodes) {
       const admin = this.client(node);
@@ -185,7 +185,7 @@ export class SimCluster {
         await this.settle(admin.linearizableRead(), 2 * adminMs);
         return await this.settle(admin.memberList({ linearizable: true }), 2 * adminMs);
       } catch {
-        // The next one.
+        // Try the next node.
       } finally {
         admin.close();
       }
@@ -193,7 +193,7 @@ export class SimCluster {
     return undefined;
   }
 
-  /** The node whose etcd leads, by its own word and through a linearizable read. */
+  /** Returns the node whose etcd serves a linearizable read and reports itself as the leader. */
   async leader(): Promise<string | undefined> {
     for (const node of this.nodes) {
       const admin = this.client(node);
@@ -202,7 +202,7 @@ export class SimCluster {
         const { leader, memberId } = await this.settle(admin.status(), 2 * adminMs);
         if (leader === memberId) return node;
       } catch {
-        // The next one.
+        // Try the next node.
       } finally {
         admin.close();
       }
@@ -210,7 +210,7 @@ export class SimCluster {
     return undefined;
   }
 
-  /** Lets time pass until everything is well, `limitMs` at most. */
+  /** Advances simulated time until the cluster is healthy, for at most `limitMs`. */
   async becomesHealthy(limitMs: number): Promise<boolean> {
     const endMs = this.clock.nowMs + limitMs;
     while (this.clock.nowMs < endMs) {
@@ -220,13 +220,16 @@ export class SimCluster {
     return false;
   }
 
-  /** The rules for which a node's agent waits. */
+  /** The rules on which a node's agent is waiting. */
   waitingRules(node: string): readonly string[] {
     const plan = this.host(node).agent?.reconciler?.healer.lastAssessment()?.plan;
     return plan?.waiting.map(({ rule }) => rule) ?? [];
   }
 
-  /** What is not well; undefined: every node is a healthy voter with the same keys, no alarm is active, every agent is content. */
+  /**
+   * Describes the first health problem. Returns undefined if every node is a healthy voter with the same keys, no alarm
+   * is active and every agent is idle.
+   */
   async complaint(): Promise<string | undefined> {
     for (const host of this.nodes.map((node) => this.host(node))) {
       if (host.service.process?.ready !== true) return `etcd of ${host.node} is not ready`;
@@ -265,7 +268,7 @@ export class SimCluster {
     return undefined;
   }
 
-  /** As the disks have them, whether anybody has noticed or not. */
+  /** Compares the disks directly, whether or not an agent has detected the divergence. */
   #keysDiffer(): boolean {
     const stores = this.nodes.flatMap((node) => this.host(node).disk.member(dataDir)?.applied ?? []);
     const revision = Math.min(...stores.map((store) => store.revision));
@@ -273,7 +276,7 @@ export class SimCluster {
   }
 }
 
-/** What a coordinator would have told the nodes. */
+/** Builds the specs that a coordinator would have sent to the nodes. */
 function specsOf({
   chance,
   nodes,
