@@ -1,4 +1,4 @@
-// The TypeScript build and the bundles made of it. `tsc -b` is incremental and is also the type check.
+// The TypeScript build and the bundles. `tsc -b` is incremental and is also the type check.
 import { join } from 'node:path';
 import { bundle } from './bundle.mjs';
 import { run } from './child.mjs';

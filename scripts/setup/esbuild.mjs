@@ -1,5 +1,5 @@
 // A program made into one file by esbuild, and its help into another: for a checkout (bundle.mjs here) and for packages (packaging/contents.mjs).
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { Failure } from './failure.mjs';
@@ -13,9 +13,17 @@ const importMeta = {
 };
 // What was a module is strict.
 const banner = "'use strict';\nconst urlOfBundle = require('node:url').pathToFileURL(__filename).href;";
+// The options of the tsconfig files that affect the generated code.
+const compilerOptions = {
+  alwaysStrict: true,
+  useDefineForClassFields: true,
+  verbatimModuleSyntax: true,
+  jsx: 'react-jsx',
+  jsxImportSource: 'preact',
+};
 
 /**
- * Bundles `agent` or `coordinator` from its dist, with all that it uses. Nothing is written.
+ * Bundles `agent` or `coordinator` from its TypeScript sources, with all that it uses. Nothing is written.
  * @param {'agent' | 'coordinator'} program
  * @param {string} target the oldest Node that it is to run on, as esbuild names it
  * @param {import('esbuild').BuildOptions} [options] additional options for bundle/main.cjs
@@ -31,7 +39,7 @@ export async function bundleProgram(program, target, options = {}) {
   const page = program === 'coordinator' ? await bundlePage() : [];
   const libraries = librariesOf([main, age, ...page].flatMap(({ metafile }) => Object.keys(metafile.inputs)));
   // All that is in it is in main.cjs, too.
-  const help = existsSync(join(root, program, 'dist', 'help.js'))
+  const help = existsSync(join(root, program, 'src', 'help.ts'))
     ? [await bundleEntry(program, 'help', target, { minify: true, plugins: [withoutCommands] })]
     : [];
   const files = [...page, ...help, age, main].map(({ path, contents }) => ({ path, contents }));
@@ -50,8 +58,9 @@ async function bundleEntry(program, entry, target, more = {}) {
   const path = join('bundle', `${entry}.cjs`);
   const options = {
     absWorkingDir: root,
-    entryPoints: [join(root, program, 'dist', `${entry}.js`)],
-    // Beside dist/: paths such as ../package.json are right from both.
+    entryPoints: [join(root, program, 'src', `${entry}.ts`)],
+    alias: sourceAliases(),
+    // Beside src/: paths such as ../package.json are right from both.
     outfile: join(root, program, path),
     bundle: true,
     write: false,
@@ -62,8 +71,7 @@ async function bundleEntry(program, entry, target, more = {}) {
     format: 'cjs',
     // None is left, of built-in modules either: kept code cannot do it (compiled-code.mjs).
     supported: { 'dynamic-import': false },
-    // As modules are, whatever configuration of the compiler lies about.
-    tsconfigRaw: { compilerOptions: { alwaysStrict: true } },
+    tsconfigRaw: { compilerOptions },
     define: importMeta,
     banner: { js: banner },
     // Packages have them whole, in a file of their own.
@@ -84,6 +92,33 @@ async function bundleEntry(program, entry, target, more = {}) {
   const [output] = result.outputFiles;
   const contents = options.platform === 'node' ? Buffer.from(asciiOnly(output.text)) : output.contents;
   return { path, contents, metafile: result.metafile };
+}
+
+/**
+ * The directories of the workspace packages that can be part of a bundle.
+ * @returns {string[]}
+ */
+export function bundledProjects() {
+  const packages = readdirSync(join(root, 'packages')).map((name) => join('packages', name));
+  return ['agent', 'coordinator', ...packages.sort()]
+    .map((project) => join(root, project))
+    .filter((project) => existsSync(join(project, 'package.json')));
+}
+
+/**
+ * Maps each export of a workspace package to its source file, so that bundling does not need dist/.
+ * @returns {Record<string, string>}
+ */
+function sourceAliases() {
+  return Object.fromEntries(
+    bundledProjects().flatMap((project) => {
+      const { name, exports = {} } = JSON.parse(readFileSync(join(project, 'package.json'), 'utf8'));
+      return Object.entries(exports).map(([subpath, { default: compiled }]) => [
+        join(name, subpath),
+        join(project, compiled.replace(/^\.\/dist\/(.*)\.js$/, 'src/$1.ts')),
+      ]);
+    }),
+  );
 }
 
 /**
@@ -110,7 +145,7 @@ async function bundlePage() {
   };
   const browsers = ['chrome123', 'firefox120', 'safari17.5'];
   const entries = {
-    'page.js': source('dist', 'main.js'),
+    'page.js': source('src', 'main.tsx'),
     'page.css': source('static', 'page.css'),
     'index.html': source('static', 'index.html'),
     'icon.svg': source('static', 'icon.svg'),
