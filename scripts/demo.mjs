@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { runInTerminal } from './setup/child.mjs';
 import { runScript } from './setup/failure.mjs';
 import { root } from './setup/paths.mjs';
-import { prepare } from './setup/prepare.mjs';
+import { prepareDemo } from './setup/prepare.mjs';
 
 await runScript(async () => {
-  const { etcd } = await prepare();
+  const etcd = await prepareDemo();
   return runDemo(etcd);
 });
 

@@ -25,7 +25,7 @@ export async function installDependencies() {
     '--config.fetch-retry-mintimeout=1000',
     '--config.fetch-retry-maxtimeout=5000',
   ];
-  await step('installing dependencies (pnpm install --frozen-lockfile)', () =>
+  await step('installing dependencies', () =>
     run(pnpm.command, [...pnpm.args, 'install', ...options], {
       log: 'pnpm-install',
       what: 'the dependencies could not be installed',

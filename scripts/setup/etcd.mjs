@@ -24,8 +24,13 @@ import { cache } from './paths.mjs';
  */
 export const testedSuites = { bullseye: '3.3.25', bookworm: '3.4.23', trixie: '3.5.16', forky: '3.5.30' };
 
+/** The suite with the newest etcd, whose release series upstream still maintains. */
+export const maintainedSuite = 'forky';
+
 const home = join(cache, 'etcd');
 const indexFile = join(home, 'index.json');
+/** Exists if the etcd of `maintainedSuite` was unavailable, so that later runs do not repeat the download. */
+const fallbackFile = join(home, 'fallback');
 
 /** @typedef {{ suite: string, version: string, etcd: string, etcdctl: string, etcdutl?: string }} CachedEtcd */
 
@@ -34,6 +39,18 @@ export function cachedEtcds() {
   if (!existsSync(indexFile)) return [];
   const entries = JSON.parse(readFileSync(indexFile, 'utf8'));
   return entries.filter(({ etcd, etcdctl }) => existsSync(etcd) && existsSync(etcdctl));
+}
+
+/** @returns {boolean} true if the cache is empty, or has only older releases and no download has failed before */
+export function needsMaintainedEtcd() {
+  const newest = cachedEtcds().at(-1);
+  if (newest === undefined) return true;
+  return compareVersions(newest.version, testedSuites[maintainedSuite]) < 0 && !existsSync(fallbackFile);
+}
+
+/** Records that the newest cached release is used instead of a maintained one. @returns {void} */
+export function markFallback() {
+  writeFileSync(fallbackFile, '');
 }
 
 /**
@@ -109,9 +126,14 @@ export function linkEtcd({ etcd }) {
 
 function writeIndex(entries) {
   const half = `${indexFile}.tmp`;
-  const sorted = entries.sort((a, b) => a.version.localeCompare(b.version, 'en', { numeric: true }));
+  const sorted = entries.sort((a, b) => compareVersions(a.version, b.version));
   writeFileSync(half, `${JSON.stringify(sorted, null, 2)}\n`);
   renameSync(half, indexFile);
+}
+
+/** @param {string} a @param {string} b @returns {number} */
+function compareVersions(a, b) {
+  return a.localeCompare(b, 'en', { numeric: true });
 }
 
 /** @returns {Promise<string | undefined>} such as `3.4.23`; undefined when it is not an etcd or does not run */

@@ -1,12 +1,22 @@
-// The whole setup in order: Node, dependencies, build, etcd. Everything is skipped when it is already there, so calling
+// The whole setup: dependencies and build, and concurrently etcd. Everything is skipped when it is already there, so calling
 // it again costs less than a second; every script calls it first.
 import { mkdirSync, rmSync } from 'node:fs';
 import { build } from './build.mjs';
+import { bundle } from './bundle.mjs';
 import { capture } from './child.mjs';
 import { ownArchive } from './debian-mirror.mjs';
 import { openPackages } from './debian-packages.mjs';
 import { installDependencies } from './dependencies.mjs';
-import { addEtcd, cachedEtcds, installedEtcd, linkEtcd, testedSuites } from './etcd.mjs';
+import {
+  addEtcd,
+  cachedEtcds,
+  installedEtcd,
+  linkEtcd,
+  maintainedSuite,
+  markFallback,
+  needsMaintainedEtcd,
+  testedSuites,
+} from './etcd.mjs';
 import { addReleases, testedReleases } from './etcd-from-go.mjs';
 import { Failure } from './failure.mjs';
 import { withLock } from './lock.mjs';
@@ -27,44 +37,110 @@ export const everyEtcd = [...Object.keys(testedSuites), ...Object.keys(testedRel
  * @throws {Failure}
  */
 export async function prepare({ forTests = false, etcds = everyEtcd } = {}) {
-  checkNode();
-  return withLock(cache, async () => {
-    rmSync(scratch, { recursive: true, force: true });
-    mkdirSync(scratch, { recursive: true });
-    await installDependencies();
-    await build();
-    const missing = forTests ? await prepareTestTools(etcds) : [];
+  return withSetupLock(async () => {
+    const missing = await installAndBuild(build, () =>
+      forTests ? prepareTestTools(etcds) : prepareDemoEtcd(),
+    );
+    // Go needs every core, so it starts after the TypeScript build.
+    if (forTests) missing.push(...(await addReleases(etcds)));
     return { etcd: await prepareEtcd(), missing };
   });
 }
 
-/** ETCD_BIN, else the machine's own etcd, else the newest in the cache, else one unpacked from the machine's own distribution. */
+/**
+ * Like `prepare()`, but builds only the bundles: there is no type check and no dist/.
+ * @returns {Promise<string>} the path of an etcd binary
+ * @throws {Failure}
+ */
+export async function prepareDemo() {
+  return withSetupLock(async () => {
+    await installAndBuild(bundle, prepareDemoEtcd);
+    return prepareEtcd();
+  });
+}
+
+/** @template T @param {() => Promise<T>} work @returns {Promise<T>} */
+function withSetupLock(work) {
+  checkNode();
+  return withLock(cache, () => {
+    rmSync(scratch, { recursive: true, force: true });
+    mkdirSync(scratch, { recursive: true });
+    return work();
+  });
+}
+
+/**
+ * Installs the dependencies and builds while `download` runs. If one fails, this still waits for the other, so that
+ * nothing writes to the checkout after the lock is released.
+ * @param {() => Promise<void>} compile
+ * @param {() => Promise<string[] | void>} download
+ * @returns {Promise<string[]>} the etcd versions that `download` reported as missing
+ */
+async function installAndBuild(compile, download) {
+  const [built, downloaded] = await Promise.allSettled([installDependencies().then(compile), download()]);
+  if (built.status === 'rejected') throw built.reason;
+  if (downloaded.status === 'rejected') throw downloaded.reason;
+  return downloaded.value ?? [];
+}
+
+/** ETCD_BIN, else the machine's own etcd, else the newest in the cache, else one that is downloaded. */
 async function prepareEtcd() {
   const installed = await installedEtcd();
   if (installed) return installed;
-  const chosen = cachedEtcds().at(-1) ?? (await addOwnEtcd(ownArchive()));
+  if (cachedEtcds().length === 0) await prepareDemoEtcd();
+  const chosen = cachedEtcds().at(-1);
   linkEtcd(chosen);
   return chosen.etcd;
 }
 
-async function addOwnEtcd(archive) {
-  const own = await requireArchive(archive);
-  const packages = await openPackages([own]);
+/**
+ * Downloads a maintained etcd release unless an etcd is installed. Falls back to a cached release, or to the one in this
+ * machine's distribution.
+ * @returns {Promise<void>}
+ */
+async function prepareDemoEtcd() {
+  if (!needsMaintainedEtcd() || (await installedEtcd())) return;
   try {
-    return await addEtcd(packages, own.suite);
+    await addEtcdFrom(debianArchive(await requireArchive(ownArchive()), maintainedSuite));
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    const { version } = cachedEtcds().at(-1) ?? (await addEtcdFrom(await requireArchive(ownArchive())));
+    markFallback();
+    const { what, cause } = error.facts;
+    warn(
+      `using etcd ${version}: ${what}${cause ? `; ${cause}` : ''}\n  next: to use another release, set ETCD_BIN=/path/to/etcd`,
+    );
+  }
+}
+
+/**
+ * @param {import('./debian-mirror.mjs').Archive} own
+ * @param {string} suite
+ * @returns {import('./debian-mirror.mjs').Archive}
+ */
+function debianArchive(own, suite) {
+  if (suite === own.suite) return own;
+  return { ...own, uri: process.env.ETCD_AGENT_DEBIAN_MIRROR ?? own.uri, suite, components: ['main'] };
+}
+
+/** @param {import('./debian-mirror.mjs').Archive} archive @returns {Promise<import('./etcd.mjs').CachedEtcd>} */
+async function addEtcdFrom(archive) {
+  const packages = await openPackages([archive]);
+  try {
+    return await addEtcd(packages, archive.suite);
   } finally {
     packages.close();
   }
 }
 
 /**
- * The etcds the tests run, cfssl, libfaketime, openssl. A suite that the mirror does not have is a warning and not
+ * The Debian etcds the tests run, cfssl, libfaketime, openssl. A suite that the mirror does not have is a warning and not
  * the end: the other versions can still be tested, and the test run says at its end what it did not cover.
  */
 async function prepareTestTools(etcds) {
   await checkProgram('openssl', 'version');
   await checkProgram('curl', '--version');
-  return [...(await prepareDebianTools(etcds)), ...(await addReleases(etcds))];
+  return prepareDebianTools(etcds);
 }
 
 async function prepareDebianTools(etcds) {
@@ -73,10 +149,7 @@ async function prepareDebianTools(etcds) {
   );
   if (suites.length === 0 && hasCfssl() && hasFaketime()) return [];
   const own = await requireArchive(ownArchive());
-  const uri = process.env.ETCD_AGENT_DEBIAN_MIRROR ?? own.uri;
-  const debian = suites
-    .filter((suite) => suite !== own.suite)
-    .map((suite) => ({ ...own, uri, suite, components: ['main'] }));
+  const debian = suites.filter((suite) => suite !== own.suite).map((suite) => debianArchive(own, suite));
   const needsOwn = suites.includes(own.suite) || !hasCfssl() || !hasFaketime();
   const packages = await openPackages(needsOwn ? [own, ...debian] : debian);
   try {
