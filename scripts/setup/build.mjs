@@ -16,7 +16,7 @@ export async function build() {
       {
         log: 'tsc',
         what: 'the build failed',
-        next: 'fix what the compiler names above, then: npm run build',
+        next: 'fix the compiler errors above, then run the same command again',
       },
     );
   });

@@ -29,7 +29,7 @@ export async function openPackages(archives) {
   const suites = archives.map(({ suite }) => suite).join(', ');
   // Its exit code says little: one suite that is gone makes it fail although the others are there, and an unreachable
   // mirror makes it succeed with a warning. Whether a package can be had is seen when it is asked for.
-  const update = await step(`reading package lists (${suites})`, () =>
+  const update = await step(`downloading package lists (${suites})`, () =>
     capture('apt-get', ['update'], { env }),
   );
   const log = writeLog('apt-update', update.output);
@@ -79,17 +79,17 @@ function notAvailable(suite, packages, updateOutput, downloadOutput, log) {
   const gone = /does not have a Release file|404/.test(reasons);
   const likely = unsigned
     ? {
-        cause: `the keys on this machine do not vouch for ${suite} (an old debian-archive-keyring?)`,
+        cause: `the signature of ${suite} cannot be verified; debian-archive-keyring may be outdated`,
         next: 'sudo apt-get install debian-archive-keyring, then run the same command again',
       }
     : gone
       ? {
-          cause: `this machine's mirror does not carry ${suite} (old suites move to an archive mirror)`,
-          next: 'set ETCD_AGENT_DEBIAN_MIRROR to the URI of a Debian mirror that does, then run the same command again',
+          cause: `the package mirror does not provide ${suite}`,
+          next: 'set ETCD_AGENT_DEBIAN_MIRROR to the URI of a Debian mirror that provides it (old suites move to an archive mirror), then run the same command again',
         }
       : { next: 'check that apt-get update works on this machine', ...likelyCause(reasons) };
   return new Failure({
-    what: `${packages.join(' and ')} could not be downloaded from Debian ${suite}`,
+    what: `${packages.join(' and ')} could not be downloaded from ${suite}`,
     where: `apt-get download ${packages.map((name) => `${name}/${suite}`).join(' ')}`,
     tail: [...new Set(problems)].slice(-6).join('\n'),
     log,

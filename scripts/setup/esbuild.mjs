@@ -86,7 +86,7 @@ async function bundleEntry(program, entry, target, more = {}) {
       what: `the ${program} could not be bundled`,
       where: 'esbuild',
       cause: error.message,
-      next: 'npm run build',
+      next: 'fix the errors above, then run the same command again',
     });
   });
   const [output] = result.outputFiles;

@@ -56,16 +56,16 @@ export async function addReleases(names) {
 /** @returns {Promise<{ what: string, next: string } | undefined>} undefined: Go is there and new enough */
 export async function whyGoIsUnfit() {
   const needed = `Go ${goMin.major}.${goMin.minor} or newer`;
-  const next = `install ${needed}, with go on PATH, then run the same command again`;
+  const next = `install ${needed} and add it to PATH, then run the same command again`;
   const result = await capture('go', ['version']).catch(() => undefined);
   if (result?.code !== 0)
-    return { what: `${needed} is needed to build etcd, and there is no Go on this machine`, next };
+    return { what: `${needed} is needed to build etcd, but go was not found on PATH`, next };
   const [, major, minor] = /\bgo(\d+)\.(\d+)/.exec(result.stdout) ?? [];
   const isNewEnough =
     Number(major) > goMin.major || (Number(major) === goMin.major && Number(minor) >= goMin.minor);
   return isNewEnough
     ? undefined
-    : { what: `${needed} is needed to build etcd, and this machine has ${result.stdout.trim()}`, next };
+    : { what: `${needed} is needed to build etcd, but this machine has ${result.stdout.trim()}`, next };
 }
 
 /** A module of its own for each version, since their dependencies differ. @throws {Failure} */
@@ -77,15 +77,15 @@ async function addRelease(suite, version) {
       cwd: folder,
       log: `go-etcd-${version}`,
       what,
-      next: 'look at the log; to try again: npm run setup -- --test',
+      next: 'check the log, then retry with: npm run setup -- --test',
       // `local`: Go fetches no other Go. A go.work above this checkout does not concern it.
       env: { ...process.env, GOTOOLCHAIN: 'local', GOFLAGS: '-mod=mod', GOWORK: 'off', CGO_ENABLED: '0' },
     });
   try {
-    await step(`fetching the modules of etcd ${version} (Go)`, async () => {
-      await go('Go could not make a module', ['mod', 'init', 'etcd-for-tests']);
+    await step(`downloading the Go modules for etcd ${version}`, async () => {
+      await go('Go could not create a module', ['mod', 'init', 'etcd-for-tests']);
       const wanted = Object.values(modules).map((module) => `${module}@v${version}`);
-      await go(`Go could not get the modules of etcd ${version}`, ['get', '-tool', ...wanted]);
+      await go(`Go could not download the modules for etcd ${version}`, ['get', '-tool', ...wanted]);
     });
     const whole = join(folder, 'whole');
     mkdirSync(whole);
@@ -102,8 +102,7 @@ async function addRelease(suite, version) {
 }
 
 function reportMissing(versions, { what, cause, next, log }) {
-  const are = versions.length > 1 ? 'are' : 'is';
-  const sentence = `etcd ${versions.join(', ')} ${are} not tested here: ${what}${cause ? `; ${cause}` : ''}`;
+  const sentence = `etcd ${versions.join(', ')} will not be tested: ${what}${cause ? `; ${cause}` : ''}`;
   warn(`${sentence}\n  next: ${next}${log ? `\n  log:  ${log}` : ''}`);
   return sentence;
 }

@@ -65,10 +65,10 @@ export async function installedEtcd() {
     if (isUsable(version)) return named;
     throw new Failure({
       what: version
-        ? `etcd ${version} is not supported (3.3 or newer, not 3.5.0–3.5.2)`
-        : 'ETCD_BIN is not an etcd',
+        ? `etcd ${version} is not supported (use 3.3 or later, except 3.5.0 to 3.5.2)`
+        : 'ETCD_BIN is not a working etcd binary',
       where: `ETCD_BIN=${named}`,
-      next: 'point ETCD_BIN at an etcd binary, or unset it to have one downloaded',
+      next: 'set ETCD_BIN to the path of a supported etcd binary, or unset it to download one',
     });
   }
   const onPath = (process.env.PATH ?? '')
@@ -101,7 +101,12 @@ export async function addEtcd(packages, suite) {
 export async function installEtcd(suite, whole) {
   const version = await etcdVersion(join(whole, 'etcd'));
   if (!version) {
-    throw new Failure({ what: `the etcd of ${suite} does not run on this machine`, where: 'etcd --version' });
+    throw new Failure({
+      what: `the etcd binary from ${suite} does not run on this machine`,
+      where: 'etcd --version',
+      cause: 'it may need a newer glibc',
+      next: 'set ETCD_BIN to the path of an etcd binary that runs on this machine',
+    });
   }
   const folder = join(home, version);
   mkdirSync(home, { recursive: true });

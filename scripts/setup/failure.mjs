@@ -38,36 +38,40 @@ function explain({ facts }) {
 }
 
 const causes = [
-  [/ENOSPC|No space left on device/i, 'the disk is full', 'free some space, then run the same command again'],
+  [
+    /ENOSPC|No space left on device/i,
+    'the disk is full',
+    'free some disk space, then run the same command again',
+  ],
   [
     /ENOTFOUND|EAI_AGAIN|Temporary failure resolving|Could not resolve|no such host/i,
-    'a host name does not resolve: no network here, or a proxy is needed',
+    'a host name cannot be resolved; the network is down or requires a proxy',
     'check the network (https_proxy, npm config get registry, apt sources, go env GOPROXY), then run the same command again',
   ],
   [
     /ECONNREFUSED|ETIMEDOUT|ECONNRESET|ENETUNREACH|Could not connect|Connection (?:timed out|failed|refused)|i\/o timeout/i,
-    'the registry or mirror cannot be reached from here',
+    'the registry or mirror is unreachable',
     'check the network (https_proxy, npm config get registry, apt sources, go env GOPROXY), then run the same command again',
   ],
   [
     /UNABLE_TO_(?:VERIFY|GET_ISSUER)|SELF_SIGNED|CERT_HAS_EXPIRED|certificate verification failed|x509: certificate/i,
-    'the TLS certificate of the registry or mirror is not trusted here (a proxy that intercepts TLS?)',
-    'point NODE_EXTRA_CA_CERTS at the CA of that proxy, then run the same command again',
+    'the TLS certificate of the registry or mirror is not trusted; a proxy may be intercepting TLS',
+    'set NODE_EXTRA_CA_CERTS to the CA certificate file of that proxy, then run the same command again',
   ],
   [
     /ERR_PNPM_OUTDATED_LOCKFILE/,
-    'a package.json asks for something that pnpm-lock.yaml does not have',
+    'pnpm-lock.yaml does not match a package.json file',
     'update and commit the lockfile: node .cache/pnpm/node_modules/pnpm/bin/pnpm.cjs install',
   ],
   [
     /E404|404 +Not Found/,
-    'the registry or mirror does not carry it',
+    'the registry or mirror does not provide the package',
     'check npm config get registry and the apt sources',
   ],
   [
     /EACCES|EPERM|Permission denied/i,
-    'files here belong to another user (was this run as root before?)',
-    'sudo chown -R "$(id -u):$(id -g)" . and run the same command again',
+    'files in this checkout belong to another user, possibly after a run as root',
+    'take ownership of the files (sudo chown -R "$(id -u):$(id -g)" .), then run the same command again',
   ],
 ];
 

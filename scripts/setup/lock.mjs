@@ -16,9 +16,12 @@ export async function withLock(directory, work) {
   mkdirSync(directory, { recursive: true });
   if (!tryAcquire(lock)) {
     const owner = readOwner(lock);
-    await step(`waiting for another setup of this checkout (pid ${owner?.pid ?? 'unknown'})`, async () => {
-      while (!tryAcquire(lock)) await sleep(pollMs);
-    });
+    await step(
+      `waiting for another setup in this checkout to finish (pid ${owner?.pid ?? 'unknown'})`,
+      async () => {
+        while (!tryAcquire(lock)) await sleep(pollMs);
+      },
+    );
   }
   const release = () => {
     rmSync(lock, { recursive: true, force: true });

@@ -28,7 +28,7 @@ function wantedVersion() {
   const version = /^pnpm@(\d+\.\d+\.\d+)/.exec(packageManager ?? '')?.[1];
   if (version) return version;
   throw new Failure({
-    what: 'package.json does not name a pnpm version in "packageManager"',
+    what: 'package.json does not specify a pnpm version in "packageManager"',
     where: 'package.json',
   });
 }

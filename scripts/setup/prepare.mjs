@@ -168,7 +168,7 @@ async function addSuites(packages, suites) {
       const { version } = await addEtcd(packages, suite);
       const expected = testedSuites[suite];
       if (version !== expected)
-        warn(`Debian ${suite} now has etcd ${version}; these tests were written with ${expected}`);
+        warn(`Debian ${suite} now has etcd ${version}; the tests were written for ${expected}`);
     } catch (error) {
       if (!(error instanceof Failure)) throw error;
       failures.push({ suite, error });
@@ -177,7 +177,7 @@ async function addSuites(packages, suites) {
   if (cachedEtcds().length === 0 && failures.length > 0) throw failures[0].error;
   return failures.map(({ suite, error }) => {
     const { what, cause, next, log } = error.facts;
-    const sentence = `etcd ${testedSuites[suite]} is not tested here: ${what}${cause ? `; ${cause}` : ''}`;
+    const sentence = `etcd ${testedSuites[suite]} will not be tested: ${what}${cause ? `; ${cause}` : ''}`;
     warn(`${sentence}\n  next: ${next}${log ? `\n  log:  ${log}` : ''}`);
     return sentence;
   });
@@ -187,11 +187,11 @@ async function requireArchive(archive) {
   const hasApt = (await capture('apt-get', ['--version']).catch(() => undefined))?.code === 0;
   if (hasApt && archive) return archive;
   throw new Failure({
-    what: 'there is no etcd here, and none can be fetched',
-    where: 'ETCD_BIN, then etcd on PATH, then the packages of the system',
+    what: 'etcd is not installed and cannot be downloaded',
+    where: 'ETCD_BIN, PATH and the apt sources',
     cause: hasApt
-      ? 'no package mirror in /etc/apt/sources.list or /etc/apt/sources.list.d'
-      : 'no apt-get: not a Debian-like system',
+      ? 'no package mirror is configured in /etc/apt/sources.list or /etc/apt/sources.list.d'
+      : 'apt-get was not found; downloads require a Debian-based system',
     next: 'install etcd 3.3 or newer with your package manager, or set ETCD_BIN=/path/to/etcd',
   });
 }

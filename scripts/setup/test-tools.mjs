@@ -47,6 +47,6 @@ export async function checkProgram(name, versionArgument) {
   throw new Failure({
     what: `the tests need ${name}, which is not installed`,
     where: `${name} ${versionArgument}`,
-    next: `sudo apt-get install ${name} (or the same with your package manager)`,
+    next: `sudo apt-get install ${name} (or the equivalent for your package manager)`,
   });
 }
