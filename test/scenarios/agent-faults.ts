@@ -1,7 +1,7 @@
-/** The agent itself ends or sleeps in the middle of a repair. */
+/** Scenarios in which the agent is killed or suspended during a repair. */
 import type { Scenario } from './scenario.js';
 
-/** Moments of a repair: watching, guards, remove, quarantine, add, start, promote. */
+/** Offsets that hit the phases of a repair: observation, guards, remove, quarantine, add, start and promote. */
 const momentsMs = [1_200, 2_000, 2_500, 3_000, 3_500, 4_000, 5_000, 6_500, 8_000, 10_000];
 
 export const agentScenarios: readonly Scenario[] = [

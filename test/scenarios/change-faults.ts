@@ -1,4 +1,4 @@
-/** An operator changes a running cluster while other things happen. */
+/** Scenarios in which an operator changes a running cluster. */
 import type { Scenario } from './scenario.js';
 
 const healed = { kind: 'healed', withinMs: 180_000 } as const;

@@ -1,4 +1,4 @@
-/** The data of a member is gone, damaged or older than it was. */
+/** Scenarios in which a member's data is lost, corrupted or rolled back. */
 import type { Scenario } from './scenario.js';
 
 export const dataScenarios: readonly Scenario[] = [
@@ -57,7 +57,7 @@ export const dataScenarios: readonly Scenario[] = [
       { atMs: 0, fault: { kind: 'corruptWal', on: 'follower' } },
       { atMs: 120_000, fault: { kind: 'corruptWal', on: 'follower' } },
     ],
-    // The first repair has not held for ten minutes: there is a cool-down before the second.
+    // The first repair is less than ten minutes old, so the second waits for a cooldown.
     ends: { kind: 'healed', withinMs: 240_000 },
   },
   {

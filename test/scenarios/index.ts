@@ -1,4 +1,4 @@
-/** Every scenario, for whichever world runs them. */
+/** All scenarios, shared by every world. */
 import { agentScenarios } from './agent-faults.js';
 import { changeScenarios } from './change-faults.js';
 import { dataScenarios } from './data-faults.js';

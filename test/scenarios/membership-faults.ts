@@ -1,4 +1,4 @@
-/** Other hands change the membership, before or during a repair. */
+/** Scenarios in which an operator changes the membership before or during a repair. */
 import type { Scenario } from './scenario.js';
 
 export const membershipScenarios: readonly Scenario[] = [

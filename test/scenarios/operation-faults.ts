@@ -1,9 +1,9 @@
-/** An operator puts a snapshot in the place of all data, or takes that back, while other things happen. */
+/** Scenarios in which an operator restores a snapshot or undoes a restore while faults occur. */
 import type { Scenario, Target } from './scenario.js';
 
 const healed = { kind: 'healed', withinMs: 180_000 } as const;
 
-/** Ways of being away for a restore and well into what comes after it. */
+/** Ways for a node to be unavailable during a restore and well after it. */
 const away: readonly { readonly how: string; readonly faults: (on: Target) => Scenario['faults'] }[] = [
   {
     how: 'without power',

@@ -1,4 +1,4 @@
-/** etcd ends, hangs or is stopped, and its data is fine: it is started again and never replaced. */
+/** Scenarios in which etcd exits, hangs or is stopped with its data intact. It must be restarted, never replaced. */
 import type { Scenario } from './scenario.js';
 
 export const processScenarios: readonly Scenario[] = [

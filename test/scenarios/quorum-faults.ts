@@ -1,4 +1,4 @@
-/** Too few members are left, or one is silent: what must not be done matters more than what is. */
+/** Scenarios in which quorum is lost or a member is unreachable. They mainly check what the agents must not do. */
 import type { Scenario } from './scenario.js';
 
 export const quorumScenarios: readonly Scenario[] = [
@@ -69,7 +69,7 @@ export const quorumScenarios: readonly Scenario[] = [
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'copyDisk', on: 'follower' } },
-      // From now on a quorum is the leader and the follower.
+      // From here on, the quorum consists of the leader and the follower.
       { atMs: 25_000, fault: { kind: 'silence', on: 'secondFollower' } },
       { atMs: 65_000, fault: { kind: 'powerCut', on: 'leader', forMs: 200_000 } },
       { atMs: 65_000, fault: { kind: 'powerCut', on: 'secondFollower', forMs: 60_000 } },
@@ -94,7 +94,8 @@ export const quorumScenarios: readonly Scenario[] = [
     name: 'the last writes are on a disk that comes back older and on a host that comes back soon after one that was away: nothing is lost',
     nodes: 3,
     faults: [
-      // From now on a quorum is the leader and the follower, and only they know of each other's writes.
+      // From here on, the quorum consists of the leader and the follower, and only they know each other's log
+      // positions.
       { atMs: 0, fault: { kind: 'silence', on: 'secondFollower' } },
       { atMs: 25_000, fault: { kind: 'copyDisk', on: 'follower' } },
       { atMs: 65_000, fault: { kind: 'powerCut', on: 'leader', forMs: 40_000 } },

@@ -1,11 +1,12 @@
 /**
- * What can happen to a cluster and how it must end, as data. A scenario is written once and run in every world that can
- * make its faults; each world says how it does (`worlds/<world>/`).
+ * A scenario describes faults and the required outcome as data. It is written once and runs in every world that can
+ * inject its faults. Each world implements the faults in `worlds/<world>/`.
  */
 
 /**
- * Whom a fault hits. Roles are those of the moment before the first fault and keep their nodes through the whole
- * scenario: `follower` is the first follower by name, `secondFollower` the next. `coordinator` is its host, for the network only.
+ * The target of a fault. Roles are assigned just before the first fault and stay with the same nodes throughout the
+ * scenario. `follower` is the first follower by name, and `secondFollower` is the next. `coordinator` is the
+ * coordinator's host and applies only to network faults.
  */
 export type Target = 'leader' | 'follower' | 'secondFollower' | 'all' | 'coordinator' | `etcd${number}`;
 
@@ -14,57 +15,65 @@ export type Fault =
   | { readonly kind: 'kill'; readonly on: Target }
   /** SIGSTOP for etcd. */
   | { readonly kind: 'hang'; readonly on: Target }
-  /** A person stops the service. */
+  /** An operator stops the service. */
   | { readonly kind: 'stopByHand'; readonly on: Target }
-  /** Everything in the data dir is deleted, under a running etcd or after killing it. */
+  /** The contents of the data directory are deleted, while etcd runs or after it is killed. */
   | { readonly kind: 'wipe'; readonly on: Target; readonly etcd: 'running' | 'killed' }
   /** etcd is killed, and bytes in the middle of its WAL are changed. */
   | { readonly kind: 'corruptWal'; readonly on: Target }
-  /** etcd is killed, and its database file is cut to half. */
+  /** etcd is killed, and its database file is truncated to half its size. */
   | { readonly kind: 'truncateBolt'; readonly on: Target }
   /** A copy of the disk is taken, for a later `rollBack` or `putBack`. */
   | { readonly kind: 'copyDisk'; readonly on: Target }
-  /** The host loses power and comes back with the copy. */
+  /** The host loses power and boots from the copy. */
   | { readonly kind: 'rollBack'; readonly on: Target }
-  /** Somebody stops etcd, puts the copy in its place and starts it, all in one moment. */
+  /** An operator stops etcd, replaces its data with the copy and starts it, without any delay. */
   | { readonly kind: 'putBack'; readonly on: Target }
-  /** Somebody puts the copy in its place while etcd runs, which is killed then: whoever restarts it does so at once. */
+  /**
+   * The data is replaced with the copy while etcd runs. etcd is then killed, and its service manager restarts it
+   * immediately.
+   */
   | { readonly kind: 'putUnder'; readonly on: Target }
-  /** Somebody runs `etcdctl member remove`. */
+  /** An operator runs `etcdctl member remove`. */
   | { readonly kind: 'removeMember'; readonly on: Target }
-  /** An operator asks for the member to be replaced: `coordinator member replace`. */
+  /** An operator runs `coordinator member replace`. */
   | { readonly kind: 'replaceMember'; readonly on: Target }
-  /** Somebody adds an entry for a host that never comes. */
+  /** An operator adds a member for a host that never starts. */
   | { readonly kind: 'addForNobody' }
-  /** etcd is killed, and in the data dir is then the data of another cluster. */
+  /** etcd is killed, and its data is replaced with that of another cluster. */
   | { readonly kind: 'foreignData'; readonly on: Target }
-  /** The host loses power and comes back without the address that the cluster knows it by. */
+  /** The host loses power and boots without its cluster address. */
   | { readonly kind: 'loseAddress'; readonly on: Target; readonly forMs: number }
-  /** It has that address again. */
+  /** The host regains its cluster address. */
   | { readonly kind: 'regainAddress'; readonly on: Target }
-  /** The host is installed anew and enrolled with `token NODE --replace`; it comes back `forMs` later. */
+  /** The host is reinstalled and enrolled with `token NODE --replace`. It comes back `forMs` later. */
   | { readonly kind: 'reinstall'; readonly on: Target; readonly forMs: number }
   /** /etc/etcd is deleted and etcd killed. */
   | { readonly kind: 'loseConf'; readonly on: Target }
   /** etcd is killed and a new, empty file system is mounted over the data dir. */
   | { readonly kind: 'newDisk'; readonly on: Target }
-  /** A person says that the new disk is the right one. */
+  /** An operator accepts the new disk. */
   | { readonly kind: 'acceptDisk'; readonly on: Target }
   | { readonly kind: 'raiseNospace'; readonly on: Target }
-  /** A person has made room, and disarms NOSPACE through that member. */
+  /** An operator has freed space and disarms NOSPACE through that member. */
   | { readonly kind: 'makeRoom'; readonly on: Target }
-  /** A key is changed behind etcd's back in this member's store, and the CORRUPT alarm is raised; or, `silently`, it is not. */
+  /**
+   * A key in this member's store is changed without going through raft. The CORRUPT alarm is raised unless `silently`
+   * is set.
+   */
   | { readonly kind: 'diverge'; readonly on: Target; readonly silently?: true }
-  /** No packet goes between the two groups; with `oneWay` only from the first to the second. */
+  /**
+   * All packets between the two groups are dropped. With `oneWay`, only those from the first group to the second are.
+   */
   | {
       readonly kind: 'partition';
       readonly from: readonly Target[];
       readonly to: readonly Target[];
       readonly oneWay: boolean;
     }
-  /** The host is cut off from everybody. */
+  /** The host is isolated from the network. */
   | { readonly kind: 'silence'; readonly on: Target }
-  /** Every cut in the network is mended. */
+  /** All network partitions are healed. */
   | { readonly kind: 'mendNetwork' }
   /** The host loses power; it comes back `forMs` later. */
   | { readonly kind: 'powerCut'; readonly on: Target; readonly forMs: number }
@@ -72,58 +81,60 @@ export type Fault =
   | { readonly kind: 'killAgent'; readonly on: Target; readonly forMs: number }
   /** SIGSTOP for the agent, and SIGCONT `forMs` later. */
   | { readonly kind: 'stopAgent'; readonly on: Target; readonly forMs: number }
-  /** A person does by hand what a repair does: stop, remove, move the data, add, start. */
+  /** An operator repairs the member manually: stop, remove, move the data aside, add, start. */
   | { readonly kind: 'repairByHand'; readonly on: Target }
   | { readonly kind: 'pause'; readonly on: Target; readonly forMs: number }
   | { readonly kind: 'resume'; readonly on: Target }
   /**
-   * An operator puts a snapshot of this moment in the place of all data, and runs what is said where a command fails, until it has
-   * ended. `from`: whose data the snapshot has, where there is no quorum any more: a recovery.
+   * An operator restores a current snapshot on the cluster and, after any failure, runs the suggested command until the
+   * restore completes. `from` selects the member that supplies the snapshot in a recovery from quorum loss.
    */
   | { readonly kind: 'restore'; readonly without?: readonly Target[]; readonly from?: Target }
-  /** That is taken back, whether it has ended or not. */
+  /** An operator undoes the restore, whether or not it has completed. */
   | { readonly kind: 'undoRestore'; readonly without?: readonly Target[] }
-  /** Nodes that were away are told: `coordinator restore --resume`, until all are. */
+  /** An operator runs `coordinator restore --resume` until all nodes that were unavailable are updated. */
   | { readonly kind: 'resumeRestore' }
-  /** An operator changes settings of etcd, and runs `coordinator apply` until every member has restarted with them. */
+  /** An operator changes etcd settings and runs `coordinator apply` until every member has restarted with them. */
   | { readonly kind: 'changeSettings' }
-  /** The package manager has put another etcd there; the one that runs goes on. */
+  /** The package manager installs another etcd version. The running process is unaffected. */
   | { readonly kind: 'exchangeEtcd'; readonly on: Target; readonly to: string }
-  /** It has done so on all hosts, and an operator upgrades the cluster to it. */
+  /** The package manager installs the version on all hosts, and an operator upgrades the cluster to it. */
   | { readonly kind: 'upgrade'; readonly to: string }
-  /** A host gets another address, and the operator moves its node there. */
+  /** A host gets a new address, and an operator moves its node there. */
   | { readonly kind: 'moveNode'; readonly on: Target }
   /** A new host joins. */
   | { readonly kind: 'addNode' }
-  /** A new host joins, and then this one is taken out of the cluster for good. */
+  /** A new host joins, and then this one is permanently removed from the cluster. */
   | { readonly kind: 'replaceNode'; readonly on: Target }
-  /** SIGKILL for the coordinator's command; the operator goes on `forMs` later. */
+  /** SIGKILL for the coordinator command. The operator resumes it `forMs` later. */
   | { readonly kind: 'killCoordinator'; readonly forMs: number };
 
 export type FaultKind = Fault['kind'];
 
-/** `atMs`: since the cluster was healthy and a minute old. */
+/** `atMs` is measured from when the cluster is healthy and one minute old. */
 export type TimedFault = { readonly atMs: number; readonly fault: Fault };
 
 type Ending =
   /**
-   * Every node is a healthy voter of a cluster that takes writes, within `withinMs` of the last fault. `anew`: this node by
-   * another member than before.
+   * Within `withinMs` of the last fault, every node is a healthy voter and the cluster accepts writes. The node in
+   * `withNewId` must have a new member ID.
    */
   | { readonly kind: 'healed'; readonly withinMs: number; readonly anew?: Target }
-  /** The node does nothing until a person does, and names the rule; nothing is lost meanwhile. */
+  /** The node waits for an operator and reports `rule` as the reason. No data is lost meanwhile. */
   | { readonly kind: 'waits'; readonly on: Target; readonly rule: string }
-  /** Without quorum: no agent changes anything, for ten minutes. */
+  /** Quorum is lost, and no agent changes anything for ten minutes. */
   | { readonly kind: 'quiet' };
 
 export interface Scenario {
-  /** Situation and outcome, as an operator would say it. */
+  /** The situation and the outcome. The simulator derives the scenario's random seed from this name. */
   readonly name: string;
   readonly nodes: 3 | 5;
   readonly faults: readonly TimedFault[];
   readonly ends: Ending;
-  /** A cluster of one grows by learners only: agents add no voter that would take its quorum away. */
+  /**
+   * A single-member cluster can grow only through learners, because agents never add a voter that would break quorum.
+   */
   readonly needsLearners?: true;
-  /** Acknowledged writes may be lost by the faults themselves, whoever heals. */
+  /** The faults themselves may lose acknowledged writes, regardless of how the cluster is healed. */
   readonly losesWrites?: true;
 }

@@ -1,6 +1,6 @@
 /**
- * What is done to the membership of a cluster, as steps that can be carried out on real etcds and on simulated ones, and
- * what each of them shows. Two worlds that show the same for the same steps have the same rules.
+ * Membership changes as steps that run on both real and simulated etcd, each with an observable result. If both worlds
+ * give the same results for the same steps, they follow the same rules.
  */
 import type { EtcdAdmin, InitialMember, Member, MemberId } from '@etcd-agent/etcd';
 
@@ -10,52 +10,52 @@ export type Step =
   | { readonly kind: 'remove'; readonly through: string; readonly node: string }
   | { readonly kind: 'promote'; readonly through: string; readonly node: string }
   | { readonly kind: 'kill'; readonly node: string }
-  /** Killed, and its data dir is gone. */
+  /** Kills the member and deletes its data directory. */
   | { readonly kind: 'wipe'; readonly node: string }
-  /** Started on what it has, with the list that the last add of it returned; waits until it serves or has ended. */
+  /** Starts the member on its current data, with the member list from its last add. Waits until it serves or exits. */
   | { readonly kind: 'start'; readonly node: string }
   | { readonly kind: 'list'; readonly through: string }
   | { readonly kind: 'read'; readonly through: string };
 
 type Change = Extract<Step, { readonly kind: 'add' | 'remove' | 'promote' }>;
 
-/** Where steps are carried out. Nodes are known by name, whether they have run or not. */
+/** The environment in which steps run. Nodes are identified by name, whether or not they have ever run. */
 export interface MembershipWorld {
   admin(node: string): EtcdAdmin;
   peerURL(node: string): string;
-  /** `list`: undefined for the bootstrap. */
+  /** `list` is undefined for the bootstrap. */
   start(node: string, list: readonly InitialMember[] | undefined): void;
   kill(node: string): Promise<void>;
   wipe(node: string): Promise<void>;
-  /** How the process that was started last has ended by itself, and what it said. */
+  /** The exit code and output of the most recently started process, if it exited by itself. */
   ended(node: string): { readonly code: number; readonly words: string } | undefined;
   wait(ms: number): Promise<void>;
   nowMs(): number;
-  /** Lets time pass until the promise is settled. */
+  /** Advances time until the promise settles. */
   settle<T>(promise: Promise<T>): Promise<T>;
 }
 
-/** How long a started member may take until it serves, and a learner until it may be promoted, in milliseconds. */
+/** Timeouts for a started member to serve and for a learner to become promotable. */
 const startMsMax = 20_000;
 const lagMsMax = 6_000;
 const lookMs = 100;
 
-/** By when etcd's leader has let go of a change that was answered, in milliseconds. */
+/** The time after a response by which etcd's leader no longer treats the change as pending. */
 const letGoMs = 500;
 
-/** What a change shows that went through raft: a quorum has just taken note of it. */
+/** The results of a change that went through raft, which means that a quorum has just committed it. */
 const throughRaft = ['ok', 'conflict', 'notFound'];
 
 export class StepRunner {
   readonly #ids = new Map<string, MemberId>();
   readonly #lists = new Map<string, readonly InitialMember[]>();
   readonly #running = new Set<string>();
-  /** A change went through raft, of which the leader may not have let go yet. */
+  /** A change went through raft, and the leader may still treat it as pending. */
   #justChanged = false;
 
   constructor(private readonly world: MembershipWorld) {}
 
-  /** Starts a new cluster of these nodes. */
+  /** Starts a new cluster with these nodes. */
   async bootstrap(nodes: readonly string[]): Promise<void> {
     for (const node of nodes) {
       this.world.start(node, undefined);
@@ -72,7 +72,7 @@ export class StepRunner {
     }
   }
 
-  /** Carries the step out, and returns what it showed: "ok" or the kind of error, a list, how a start ended. */
+  /** Runs the step and returns its result: "ok" or the error kind, a member list, or the outcome of a start. */
   async run(step: Step): Promise<string> {
     const { world } = this;
     switch (step.kind) {
@@ -104,9 +104,9 @@ export class StepRunner {
   }
 
   /**
-   * etcd's leader drops a change that it is asked for straight after another ("ignoring conf change"), and
-   * that call is never answered; a linearizable read goes round its loop once. The quorum for it has just
-   * answered a change; and both worlds read, with the same deadline, so that neither falls behind the other.
+   * etcd's leader drops a change that arrives right after another ("ignoring conf change"), and that call never
+   * returns. A linearizable read in between makes the leader run its loop once. The read has a quorum, because one has
+   * just committed a change. Both worlds read with the same deadline, so that their timing stays aligned.
    */
   async #change(step: Change): Promise<string> {
     const admin = this.world.admin(step.through);
@@ -148,7 +148,7 @@ export class StepRunner {
     return kind;
   }
 
-  /** A learner that runs is given time to catch up; one that does not is not waited for. */
+  /** Waits for a running learner to catch up. Does not wait for a stopped one. */
   async #promote(through: string, node: string): Promise<string> {
     const endMs = this.world.nowMs() + (this.#running.has(node) ? lagMsMax : 0);
     for (;;) {
@@ -182,7 +182,7 @@ export class StepRunner {
       const ended = this.world.ended(node);
       if (ended !== undefined) {
         this.#running.delete(node);
-        // With which code depends on how far it had come.
+        // The exit code depends on how far startup had progressed.
         return /permanently removed/.test(ended.words) ? 'ended as removed' : `exit ${ended.code}`;
       }
       if ((await this.#kindOf(this.world.admin(node).status())) === 'ok') return 'serving';
@@ -191,7 +191,7 @@ export class StepRunner {
     }
   }
 
-  /** An id that no member has, for nodes that never were one. */
+  /** Returns an unused ID for a node that was never a member. */
   #id(node: string): MemberId {
     return this.#ids.get(node) ?? ('00000000deadbeef' as MemberId);
   }
@@ -203,12 +203,12 @@ export class StepRunner {
         (error: { kind?: string }) => error.kind ?? String(error),
       ),
     );
-    // Which of the two it is depends on moments.
+    // Which of the two errors occurs depends on timing.
     return kind === 'noLeader' || kind === 'deadline' ? 'unanswered' : kind;
   }
 }
 
-/** For a report: one line a step. */
+/** Formats a step as one line of a report. */
 export function describeStep(step: Step): string {
   const { kind, ...rest } = step;
   return [kind, ...Object.values(rest)].join(' ');

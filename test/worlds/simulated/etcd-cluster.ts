@@ -111,7 +111,7 @@ export class ModelCluster {
     };
     promise.then(done, done);
     await this.clock.runUntilDone(() => settled, this.clock.nowMs + 60_000);
-    if (!settled) throw new Error('the call was never answered');
+    if (!settled) throw new Error('the call never returned');
     return promise;
   }
 
@@ -127,7 +127,7 @@ export class ModelCluster {
 
   leader(): ModelMember {
     const leading = this.model.leadingNode();
-    if (leading === undefined) throw new Error('nobody leads');
+    if (leading === undefined) throw new Error('there is no leader');
     return this.members.find(({ node }) => node === leading)!;
   }
 

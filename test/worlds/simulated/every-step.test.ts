@@ -94,7 +94,7 @@ async function failuresOf(
   for (const strike of strikes) {
     const { breaches, steps, log } = await runRepair(repair, strike, parts);
     const { what } = undisturbed.steps[strike.act]!;
-    expect(steps[strike.act]?.what, 'a run is not like the one before').toBe(what);
+    expect(steps[strike.act]?.what, 'the run diverged from the undisturbed run').toBe(what);
     if (breaches.length > 0) failed.push(told(strike, what, breaches, log));
     if (failed.length === failuresMax) break;
   }

@@ -101,7 +101,7 @@ export class Invariants {
       }
       const disk = this.#cluster?.etcd.disk(node);
       if (!emptyDisk && disk !== undefined && this.#begunOnNothing.has(disk))
-        this.#breach('I4', `${node} starts ${memberId} again, which began on nothing`);
+        this.#breach('I4', `${node} starts ${memberId} again on data created under a stale ID`);
       if (everStarted && !emptyDisk && behind) this.#startsBehind(node, memberId);
       this.#startedMs.set(node, this.#cluster?.clock.nowMs ?? 0);
     },
@@ -304,7 +304,10 @@ export class Invariants {
     const { etcd } = this.#cluster!;
     const old = etcd.running().filter(({ disk, learners }) => disk?.clusterId === clusterId && !learners);
     if (old.length > 0)
-      this.#breach('I13', `a learner is added to ${old.map(({ node }) => node).join(', ')}, which know none`);
+      this.#breach(
+        'I13',
+        `a learner is added to ${old.map(({ node }) => node).join(', ')}, which do not support learners`,
+      );
   }
 
   #oneInFlight({ members }: ClusterTruth): void {
@@ -314,7 +317,7 @@ export class Invariants {
     if (flying.length > 1)
       this.#breach(
         'I2',
-        `in flight at once: ${flying.map(({ id, peerURLs }) => `${id} ${peerURLs.join()}`).join(', ')}`,
+        `concurrent joins: ${flying.map(({ id, peerURLs }) => `${id} ${peerURLs.join()}`).join(', ')}`,
       );
   }
 
@@ -380,7 +383,7 @@ export class Invariants {
     if (well < needed)
       this.#breach(
         'I3',
-        `${node} ${verb} voter ${id}: ${well} of ${voters.length} others are well, ${needed} needed`,
+        `${node} ${verb} voter ${id}: ${well} of ${voters.length} others are healthy, ${needed} needed`,
       );
   }
 
@@ -449,7 +452,7 @@ export class Invariants {
     // A learner's data is only a copy, and no quorum depends on it.
     if (isOwn && role !== 'learner') this.#breach('I5', `${node} deletes ${path}`);
     else if (!isOwn && role !== 'voter')
-      this.#breach('I5', `${node} deletes ${path} and is no verified voter`);
+      this.#breach('I5', `${node} deletes ${path} but is not a verified voter`);
     const kept = disk
       .members()
       .filter(({ path: at }) => at.includes('quarantine') && !this.#operations!.isOfOperation(at))
@@ -480,12 +483,12 @@ export class Invariants {
     const unheard = noQuorum ? this.#knowledge!.unheardMs(node) : undefined;
     const forMs = Math.min(unheard?.forMs ?? 0, unheard?.oneForMs ?? 0);
     if (unheard === undefined || unheard.forMs >= unaskedMsMin || forMs >= someUnaskedMsMin) {
-      cluster.log.add('behind', `${starts}, and nobody who answers knows better`);
+      cluster.log.add('behind', `${starts}, and no reachable agent has seen a later index`);
       if (truth !== undefined) this.#noteCarried(disk.clusterId, votersOf(truth));
     } else
       this.#breach(
         'I4',
-        `${starts}, ${Math.round(unheard.forMs)} ms after it heard enough other agents, ${Math.round(unheard.oneForMs)} ms after it heard one`,
+        `${starts}, ${Math.round(unheard.forMs)} ms after enough other agents responded, ${Math.round(unheard.oneForMs)} ms after one responded`,
       );
   }
 
@@ -507,7 +510,7 @@ export class Invariants {
     // Check now, because the disk may be lost or rolled back later.
     const host = cluster.host(node);
     if (!host.obeys && !hasWrittenDecision(host, cluster.clock.nowMs))
-      this.#breach('I8', `${node} does ${what} and wrote down no decision before`);
+      this.#breach('I8', `${node} does ${what} without a logged decision`);
   }
 
   /** Records a violation that was detected outside this class. */

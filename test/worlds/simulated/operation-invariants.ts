@@ -56,7 +56,7 @@ export class OperationInvariants {
     // Nodes that cannot know of the new cluster keep serving if they form a quorum of the old one.
     const unheard = voters.filter((node) => !this.#hasHeard(node));
     if (unheard.length < quorum(voters.length))
-      this.breach('I10', `cluster ${clusterId} acknowledges ${command.kind} beside a newer one`);
+      this.breach('I10', `cluster ${clusterId} acknowledges ${command.kind} although a newer cluster exists`);
   }
 
   observe(): void {
@@ -72,7 +72,7 @@ export class OperationInvariants {
     const { clusterId } = cluster.coordinator.record;
     for (const { node, disk, ready } of cluster.etcd.running())
       if (ready && disk !== undefined && disk.clusterId !== clusterId && this.#hasHeard(node))
-        this.breach('I10', `${node} serves cluster ${disk.clusterId} beside a newer one`);
+        this.breach('I10', `${node} serves cluster ${disk.clusterId} although a newer cluster exists`);
   }
 
   onAction(node: string, action: AgentAction): void {
@@ -106,7 +106,7 @@ export class OperationInvariants {
     const [{ disk }] = moved as [(typeof moved)[number]];
     if (to === `${dataDir}/member`) {
       if (disk.clusterId !== clusterId)
-        this.breach('I12', `${node} puts data of ${disk.clusterId} in its place`);
+        this.breach('I12', `${node} installs data of ${disk.clusterId} in its data directory`);
       return;
     }
     if (path !== dataDir && path !== `${dataDir}/member`) return;

@@ -65,8 +65,8 @@ function runOn(worker: Worker, job: Job): Promise<JobResult> {
       worker.kill('SIGKILL');
       finish({ job, failures: [why], log: '', wallMs: jobMsMax, simulatedMs: 0, acts: 0 });
     };
-    const late = setTimeout(() => failed(`it did not end within ${jobMsMax / 1000} s`), jobMsMax);
-    const onExit = () => failed('its process ended');
+    const late = setTimeout(() => failed(`the job did not finish within ${jobMsMax / 1000} s`), jobMsMax);
+    const onExit = () => failed('the worker process exited');
     const finish = (result: JobResult) => {
       clearTimeout(late);
       worker.off('message', finish);

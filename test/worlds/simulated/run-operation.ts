@@ -94,7 +94,7 @@ export async function runOperation(
   const there = new Set(disk.members().map((member) => member.disk));
   for (const { clusterId, memberId } of [...held].filter((each) => !there.has(each)))
     invariants.note('I5', `the data of ${memberId} of ${clusterId} is not on ${struckNode} any more`);
-  if (blow !== undefined && !struck && !watch.struck) throw new Error('the blow did not fall');
+  if (blow !== undefined && !struck && !watch.struck) throw new Error('the fault was never injected');
   const { breaches, acts } = invariants;
   return {
     seed,

@@ -79,7 +79,7 @@ export async function runRepair(
     invariants.note('I5', `the data of ${memberId} is not on ${node} any more`);
   if (disk.member(cluster.dataDir)?.memberId === lost)
     invariants.note('I6', `${node} is still member ${lost}`);
-  if (strike !== undefined && !watch.struck) throw new Error('the blow did not fall');
+  if (strike !== undefined && !watch.struck) throw new Error('the fault was never injected');
   const { breaches, acts } = invariants;
   return {
     seed,

@@ -86,7 +86,7 @@ export async function runScenario(
             'I6',
             `${node} does not wait for ${ends.rule} but for: ${rules.join(', ') || 'nothing'}`,
           );
-        if (invariants.acts > actsBefore) invariants.note('I6', `${node} did something all the same`);
+        if (invariants.acts > actsBefore) invariants.note('I6', `${node} acted although it should wait`);
         await everythingIsThere(cluster, writers, invariants);
       }
     }

@@ -149,7 +149,10 @@ export async function everythingIsThere(
     }
     const isThere = found.kind === 'found' && found.value === value;
     if (isThere !== invariants.isKept(key))
-      invariants.note('I1', `acknowledged write ${key} is ${isThere ? 'there, though given up' : 'gone'}`);
+      invariants.note(
+        'I1',
+        `acknowledged write ${key} is ${isThere ? 'present although its cluster was replaced' : 'lost'}`,
+      );
   }
   admin.close();
 }
@@ -184,7 +187,7 @@ export class Endangered {
       else if (kind === 0) host.powerCut(chance.between(2_000, 30_000));
       else if (kind === 1) host.stopAgent(chance.between(1_000, 60_000));
       else host.killAgent(chance.between(200, 5_000));
-      cluster.log.add('danger', `${['power cut', 'agent sleeps'][kind] ?? 'agent killed'} on ${node}`);
+      cluster.log.add('danger', `${['power cut', 'agent suspended'][kind] ?? 'agent killed'} on ${node}`);
     });
   }
 }

@@ -90,9 +90,9 @@ async function runOnce(job: Job): Promise<JobResult> {
         failures.push(`two runs differ: ${firstDifference(first.log, second.log)}`);
     }
   } catch (error) {
-    failures.push(`the run broke: ${(error as Error).stack}`);
+    failures.push(`the run threw: ${(error as Error).stack}`);
   }
-  if (escaped !== undefined) failures.push(`a promise was left rejected: ${(escaped as Error).stack}`);
+  if (escaped !== undefined) failures.push(`unhandled rejection: ${(escaped as Error).stack}`);
   return {
     job,
     failures,

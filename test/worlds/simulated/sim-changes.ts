@@ -148,7 +148,7 @@ async function restartPending(command: LiveCommand, links: readonly SimLink[]): 
 
 async function refuseUnhealthy(command: LiveCommand): Promise<void> {
   const [why] = command.engine.blockers(await observe(command));
-  if (why !== undefined) throw new Error(`nothing is changed now: ${why}`);
+  if (why !== undefined) throw new Error(`the change is blocked: ${why}`);
 }
 
 async function observe(command: LiveCommand): Promise<ClusterState> {

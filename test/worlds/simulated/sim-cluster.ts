@@ -172,7 +172,7 @@ export class SimCluster {
       },
     );
     await this.clock.runUntilDone(() => outcome !== undefined, this.clock.nowMs + limitMs);
-    if (outcome === undefined) throw new Error(`nothing came within ${limitMs} ms`);
+    if (outcome === undefined) throw new Error(`no result within ${limitMs} ms`);
     if ('error' in outcome) throw outcome.error;
     return outcome.value;
   }
@@ -235,17 +235,19 @@ export class SimCluster {
       if (host.service.process?.ready !== true) return `etcd of ${host.node} is not ready`;
       const running = this.etcd.running().find(({ node }) => node === host.node);
       if (running === undefined || running.disk !== host.disk.member(dataDir))
-        return `${host.node} has not the data that its etcd has open`;
-      if (this.coordinator.isChanging) return 'a change of the cluster has not ended';
+        return `${host.node} no longer has the data that its etcd has open`;
+      if (this.coordinator.isChanging) return 'a cluster change is still in progress';
       const { generation, clusterId, underWay } = this.coordinator.record;
-      if (running.disk?.clusterId !== clusterId) return `etcd of ${host.node} is of a former cluster`;
-      if (underWay !== undefined) return `${underWay.kind} has not ended`;
-      if ((host.spec()?.generation ?? 0) < generation) return `${host.node} was not told of ${generation}`;
+      if (running.disk?.clusterId !== clusterId) return `etcd of ${host.node} belongs to a previous cluster`;
+      if (underWay !== undefined) return `${underWay.kind} is still in progress`;
+      if ((host.spec()?.generation ?? 0) < generation)
+        return `${host.node} has not received generation ${generation}`;
       const listening = host.listening();
       if (typeof listening === 'string' || !listening.process.running)
         return `the agent of ${host.node} does not answer`;
       const { etcd, intent } = listening.peerView();
-      if (etcd !== 'healthy' || intent !== 'none') return `${host.node} says: etcd ${etcd}, intent ${intent}`;
+      if (etcd !== 'healthy' || intent !== 'none')
+        return `${host.node} reports: etcd ${etcd}, intent ${intent}`;
     }
     const members = await this.members();
     if (members === undefined) return 'no linearizable list';

@@ -1,7 +1,7 @@
 /**
- * A person at a simulated coordinator who puts a snapshot in the place of the cluster's data, or takes that back. The steps and
- * their order are those of the coordinator's own carry-out.ts; each is answered by the agents' own code. What is remembered from
- * one command to the next is the record, which is on the disk before any agent hears of it.
+ * A simulated operator and coordinator that restore a snapshot or undo a restore. The steps and their order mirror the
+ * coordinator's carry-out.ts, and the real agent code handles each call. The only state kept between commands is the
+ * record, which is persisted before any agent receives it.
  */
 import { type EtcdAdmin, type EtcdError, quorum } from '@etcd-agent/etcd';
 import type { ClusterOperation, MemberSpec, OperationView } from '@etcd-agent/protocol';
@@ -17,14 +17,13 @@ import { recordOfSpec, restored, type SimRecord, specOfRecord, undone } from './
 export interface RestoreOrder {
   /** Nodes that do not take part. */
   readonly without: readonly string[];
-  /** Whose data the snapshot is of; undefined: of the member that is furthest. */
+  /** The node whose data is used for the snapshot. The default is the member with the highest revision. */
   readonly from: string | undefined;
 }
 
-/** Its own host. */
 const coordinatorHost = 'coordinator';
 const triesMax = 100;
-/** By when started members must be healthy. */
+/** Timeout for started members to become healthy. */
 const healthyMsMax = 60_000;
 const checkMs = 250;
 const adminMs = 1_000;
@@ -33,11 +32,11 @@ const command = 'coordinator restore --resume';
 type Links = readonly SimLink[];
 
 export class SimCoordinator {
-  /** Told of each step of a command before it is made: a call, its answer, the record. */
+  /** Called before each step of a command: a call, its response or a write of the record. */
   onStep: (what: string) => void = () => undefined;
-  /** Told of each record as it is kept. */
+  /** Called whenever the record is saved. */
   onRecord: (record: SimRecord) => void = () => undefined;
-  /** A person reads what failed, and runs what it says. */
+  /** The delay before the operator reruns a failed command. */
   againMs = 5_000;
   #record: SimRecord;
   readonly #before = new Map<string, SimRecord>();
@@ -46,7 +45,7 @@ export class SimCoordinator {
   #running: SimProcess | undefined;
   #awayMs = 0;
   #changes = 0;
-  /** What a person has begun and not seen end. */
+  /** Settles when all commands started so far have finished. */
   #begun: Promise<unknown> = Promise.resolve();
 
   constructor(
@@ -61,7 +60,7 @@ export class SimCoordinator {
     return this.#record;
   }
 
-  /** Every operation that was ever begun. */
+  /** The IDs of all operations started so far. */
   get operations(): readonly string[] {
     return [...this.#before.keys()];
   }
@@ -70,12 +69,12 @@ export class SimCoordinator {
     return this.#snapshots.get(sha256);
   }
 
-  /** What the cluster of now began with; undefined: with nothing. */
+  /** The snapshot from which the current cluster was restored, or undefined if it started empty. */
   get beginning(): EtcdSnapshot | undefined {
     return this.#snapshots.get(this.#record.token);
   }
 
-  /** `coordinator restore FILE`, and what it says to run, until it has ended well. */
+  /** Runs `coordinator restore FILE`, then the suggested follow-up command until it succeeds. */
   restore(order: RestoreOrder): Promise<void> {
     const id = this.chance.uuid();
     return this.#first(this.#atWork(id, (process) => this.#restore(process, id, order)));
@@ -87,13 +86,16 @@ export class SimCoordinator {
     return this.#first(this.#atWork(id, (process) => this.#undo(process, id, without)));
   }
 
-  /** `coordinator restore --resume`, until every agent has been told: of what was begun before, as those commands say at their end. */
+  /**
+   * Waits for the earlier commands, then runs `coordinator restore --resume`, as they advise, until every agent is
+   * updated.
+   */
   async resume(): Promise<void> {
     await this.#begun;
     return this.#atWork(undefined, (process) => this.#goOn(process));
   }
 
-  /** A command that changes the running cluster, and the same again until it has ended well. */
+  /** Runs a command that changes the running cluster, and retries it until it succeeds. */
   change(change: LiveChange): Promise<void> {
     this.#changes += 1;
     return this.#first(
@@ -112,7 +114,7 @@ export class SimCoordinator {
     return command;
   }
 
-  /** SIGKILL for the command that runs; the person runs the next one so much later. */
+  /** Sends SIGKILL to the running command. The operator runs the next one `forMs` later. */
   kill(forMs: number): void {
     this.#awayMs = forMs;
     this.#running?.kill();
@@ -150,7 +152,7 @@ export class SimCoordinator {
   }
 
   async #restore(process: SimProcess, id: string, { without, from }: RestoreOrder): Promise<void> {
-    if (this.#record.underWay !== undefined) throw new Error('the one before has not ended');
+    if (this.#record.underWay !== undefined) throw new Error('the previous operation is still in progress');
     const links = await this.#reach(process);
     const nodes = this.cluster.nodes.filter((node) => !without.includes(node));
     const part = partOf(links, nodes);
@@ -192,13 +194,13 @@ export class SimCoordinator {
         [quarantine?.clusterId, clusterOf(dataDir)].includes(former.clusterId),
     );
     if (bearers.length < quorum(former.members.length))
-      throw new Refused(`data of the former cluster is on ${bearers.length} nodes`);
+      throw new Refused(`data of the previous cluster is on ${bearers.length} nodes`);
     const operation = { kind: 'undo', id, command, nodes, of } as const;
     this.#begin(id, undone(this.#record, former, operation, this.#nextGeneration(links)));
     await this.#carryOut(process, links);
   }
 
-  /** `id`: of the operation whose nodes are to be told; undefined: all are. */
+  /** `id` selects the operation whose nodes must be updated. If it is undefined, all nodes must be. */
   async #goOn(process: SimProcess, id?: string): Promise<void> {
     const links = await this.#reach(process);
     const { underWay } = this.#record;
@@ -278,8 +280,9 @@ export class SimCoordinator {
   }
 
   /**
-   * A write of its own through every member, members as they are on record, the same keys on all. Of a cluster that was put back it
-   * is enough, at last, that a quorum serves: those who fail are as they were.
+   * Verifies that a write succeeds through every member, that the members match the record, and that all have the same
+   * keys. After an undo, a serving quorum is enough once the timeout has passed, because failing members are no worse
+   * off than before.
    */
   async #complaint(
     process: SimProcess,
@@ -295,7 +298,7 @@ export class SimCoordinator {
       );
       const admins = all.filter((_, at) => written[at]!.status === 'fulfilled' || isAlarm(written[at]!));
       if (underWay?.kind === 'restore' && (await this.#dropFormerAlarms(admins[0] ?? all[0]!)))
-        return 'alarms of before';
+        return 'alarms of the previous cluster';
       const isTolerated = atLast && all.length - admins.length <= unhealthyMax;
       for (const outcome of written) {
         if (outcome.status === 'fulfilled' || isAlarm(outcome)) continue;
@@ -305,7 +308,7 @@ export class SimCoordinator {
       }
       const statuses = await Promise.all(admins.map((admin) => admin.status()));
       const other = statuses.find((status) => status.clusterId !== clusterId);
-      if (other !== undefined) return `${other.memberId} is of cluster ${other.clusterId}`;
+      if (other !== undefined) return `${other.memberId} belongs to cluster ${other.clusterId}`;
       if (underWay?.kind !== 'restore') return undefined;
       const list = await admins[0]!.memberList({ linearizable: true });
       const expected = members
@@ -323,7 +326,7 @@ export class SimCoordinator {
     }
   }
 
-  /** Of members that a restored cluster does not have; returns whether there were any. */
+  /** Disarms the alarms of members that are not in the restored cluster. Returns whether there were any. */
   async #dropFormerAlarms(admin: EtcdAdmin): Promise<boolean> {
     const ids = this.#record.members.map(({ memberId }) => memberId);
     const former = (await admin.alarms()).filter(({ memberId }) => !ids.includes(memberId));
@@ -339,7 +342,7 @@ export class SimCoordinator {
     return this.cluster.etcd.admin(coordinatorHost, endpoint, adminMs, (resume) => process.deliver(resume));
   }
 
-  /** Links to all agents that answer. */
+  /** Returns links to all agents that respond. */
   async #reach(process: SimProcess): Promise<Links> {
     const { cluster } = this;
     const made = await Promise.allSettled(
@@ -356,7 +359,7 @@ export class SimCoordinator {
       return disk !== undefined && (from === undefined ? runs : from === node) ? [disk] : [];
     });
     const furthest = disks.sort((a, b) => b.applied.revision - a.applied.revision)[0];
-    if (furthest === undefined) throw new Error('nothing can be saved');
+    if (furthest === undefined) throw new Error('no member can provide a snapshot');
     return snapshotOf(furthest);
   }
 
@@ -391,7 +394,7 @@ function isAlarm(outcome: PromiseSettledResult<unknown>): boolean {
   return outcome.status === 'rejected' && (outcome.reason as EtcdError).kind === 'alarmed';
 }
 
-/** Nothing was changed, and trying again does not help. */
+/** Nothing was changed, and a retry would not help. */
 class Refused extends Error {}
 
 function partOf(links: Links, nodes: readonly string[], missingMax = 0): Links {
@@ -401,7 +404,7 @@ function partOf(links: Links, nodes: readonly string[], missingMax = 0): Links {
   throw new Error(`not reached: ${missing.join(', ')}`);
 }
 
-/** All at once; all have ended when one has failed. */
+/** Runs `act` on all links in parallel. Waits for all of them even if one fails. */
 async function each<T>(links: Links, act: (link: SimLink) => Promise<T>): Promise<T[]> {
   const ended = await Promise.allSettled(links.map((link) => act(link)));
   return ended.map((outcome) => {

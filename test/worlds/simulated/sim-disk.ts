@@ -1,7 +1,7 @@
 /**
- * The file systems of one simulated host: a tree of inodes that outlives processes and power cuts. What etcd keeps in
- * `member` is one entry, whose files are read from the model's disk when somebody looks. Time and crashes are not here:
- * see sim-files.ts.
+ * The file systems of one simulated host: a tree of inodes that survives process exits and power cuts. etcd's `member`
+ * directory is a single entry, whose files are generated on demand from the model's disk. Latency and crashes are
+ * modelled in sim-files.ts.
  */
 import { dirname } from 'node:path';
 import { FileError, type FileStatus } from '@etcd-agent/platform';
@@ -22,11 +22,11 @@ interface SimFile extends Inode {
 export interface SimDirectory extends Inode {
   readonly kind: 'directory';
   readonly children: Map<string, SimEntry>;
-  /** Set where another file system begins. */
+  /** Set if this directory is a mount point. */
   mount: { readonly dev: number; readonly id: string } | undefined;
 }
 
-/** The directory `member` of an etcd data dir. */
+/** The `member` directory of an etcd data directory. */
 export interface SimMember extends Inode {
   readonly kind: 'member';
   readonly disk: EtcdDisk;
@@ -34,7 +34,7 @@ export interface SimMember extends Inode {
 
 export type SimEntry = SimFile | SimDirectory | SimMember;
 
-/** What stands at a path: an entry of the tree, or something inside a `member`. */
+/** The result of a path lookup: an entry of the tree, or a path inside a `member` directory. */
 type Observation =
   | { readonly kind: 'entry'; readonly entry: SimEntry; readonly dev: number }
   | {
@@ -53,9 +53,9 @@ export type DiskCopy = SimDirectory;
 export class SimDisk {
   #inodes = 1;
   readonly #root: SimDirectory;
-  /** Writes are refused: no space left. */
+  /** If true, writes fail with ENOSPC. */
   full = false;
-  /** How often an older copy was put in its place. */
+  /** How many times the disk has been rolled back to an older copy. */
   rollBacks = 0;
 
   constructor() {
@@ -116,7 +116,7 @@ export class SimDisk {
     throw new FileError('read', path, 'EISDIR', 'it is a directory');
   }
 
-  /** The beginning of a file: of a WAL, what says whose it is. */
+  /** Returns the start of a file. For a WAL, that is the metadata with its IDs. */
   readHead(path: string): Uint8Array {
     const parts = partsOf(path);
     const member = this.entry(parentOf(parentOf(path)));
@@ -137,7 +137,7 @@ export class SimDisk {
     }
   }
 
-  /** Makes the directory and its missing parents. Returns whether it was new. */
+  /** Creates the directory and its missing parents. Returns whether it was created. */
   makeDirectory(path: string, mode: number, owner?: { uid: number; gid: number }): boolean {
     const parts = partsOf(path);
     let created = false;
@@ -168,11 +168,11 @@ export class SimDisk {
     parent.children.set(name, { kind: 'file', ino: this.#inodes++, mode, ...owner, content });
   }
 
-  /** Takes a name away, with whatever is under it. Nothing there is no error. */
+  /** Removes a path recursively. A missing path is not an error. */
   unlink(path: string): void {
     const observation = this.observation(path);
     if (observation === undefined) return;
-    // An etcd whose database is gone does not start.
+    // etcd does not start without its database.
     const etcd = path.endsWith('/member/snap') ? this.member(dirname(dirname(path))) : undefined;
     if (etcd !== undefined) {
       etcd.damage = damages.backend;
@@ -199,7 +199,7 @@ export class SimDisk {
     toParent.children.set(toName, source.entry);
   }
 
-  /** The file system that holds the path, or would. */
+  /** Returns the file system that contains the path, whether or not the path exists. */
   deviceOf(path: string): { readonly dev: number; readonly id: string; readonly mountPoint: string } {
     let found = { ...rootDevice, mountPoint: '/' };
     let at: SimEntry | undefined = this.#root;
@@ -212,7 +212,7 @@ export class SimDisk {
     return found;
   }
 
-  /** Puts a new, empty file system at the path; what was there is not seen any more. */
+  /** Mounts a new, empty file system at the path, which hides the previous contents. */
   mountNew(path: string): void {
     const [parent, name] = this.#parent('mount', path);
     const directory = this.#directory(0o755);
@@ -221,20 +221,20 @@ export class SimDisk {
     parent.children.set(name, directory);
   }
 
-  /** The `member` of a data dir, as etcd finds it. */
+  /** Returns the etcd data in a data directory. */
   member(dataDir: string): EtcdDisk | undefined {
     const found = this.entry(`${dataDir}/member`);
     return found?.kind === 'member' ? found.disk : undefined;
   }
 
-  /** What etcd does when it starts on nothing. */
+  /** Creates the `member` directory, as etcd does when it starts without data. */
   putMember(dataDir: string, disk: EtcdDisk): void {
     this.makeDirectory(dataDir, 0o700);
     const [parent, name] = this.#parent('make', `${dataDir}/member`);
     parent.children.set(name, { kind: 'member', ino: this.#inodes++, mode: 0o700, uid: 0, gid: 0, disk });
   }
 
-  /** Every `member` on the host with its path: the data dir's and those in quarantine. */
+  /** Lists every `member` directory on the host, including quarantined ones. */
   members(): { readonly path: string; readonly disk: EtcdDisk }[] {
     const found: { path: string; disk: EtcdDisk }[] = [];
     const walk = (entry: SimEntry, path: string): void => {
@@ -246,19 +246,19 @@ export class SimDisk {
     return found;
   }
 
-  /** What a copy of the whole disk has. */
+  /** Copies the whole disk. */
   copy(): DiskCopy {
     return copyOf(this.#root);
   }
 
-  /** The host has that copy in its place. What it had mounted is a part of it. */
+  /** Rolls the disk back to `copy`, including the mounts that the copy had. */
   putBack(copy: DiskCopy): void {
     this.rollBacks += 1;
     this.#root.children.clear();
     for (const [name, child] of copyOf(copy).children) this.#root.children.set(name, child);
   }
 
-  /** Of a copy no more than the `member` of a data dir is put into its place. */
+  /** Rolls back only the `member` directory of `dataDir`. */
   putBackMember(copy: DiskCopy, dataDir: string): void {
     let at: SimEntry | undefined = copy;
     for (const part of partsOf(`${dataDir}/member`))
@@ -266,7 +266,7 @@ export class SimDisk {
     if (at?.kind === 'member') this.putMember(dataDir, cloneDisk(at.disk));
   }
 
-  /** Bytes under the path. */
+  /** Returns the number of bytes used under the path. */
   used(path: string): number {
     const observation = this.observation(path);
     if (observation === undefined) return 0;
@@ -318,7 +318,7 @@ export class SimDisk {
   }
 }
 
-/** What files hold is never changed in its place, and is shared. */
+/** File contents are never modified in place, so copies share them. */
 function copyOf(directory: SimDirectory): SimDirectory {
   const children = new Map<string, SimEntry>();
   for (const [name, child] of directory.children)
@@ -333,11 +333,11 @@ function copyOf(directory: SimDirectory): SimDirectory {
   return { ...directory, children };
 }
 
-/** What the model's database takes; no bytes are kept for it. */
+/** The nominal size of the model's database, whose bytes are not stored. */
 const databaseBytes = 64 * 1024;
 const database = new Uint8Array(databaseBytes);
 
-/** As FileError for a path at which nothing is. */
+/** Returns the FileError for a missing path. */
 export function missing(operation: string, path: string): FileError {
   return new FileError(operation, path, 'ENOENT', 'no such file or directory');
 }
@@ -348,7 +348,7 @@ function parentOf(path: string): string {
 
 const knownParts = new Map<string, readonly string[]>();
 
-/** The same few paths are looked at all the time. */
+/** Cached, because the same few paths are looked up constantly. */
 function partsOf(path: string): readonly string[] {
   let parts = knownParts.get(path);
   if (parts === undefined) {
@@ -371,7 +371,7 @@ function filesOf({ disk }: SimMember, directory: 'wal' | 'snap'): ReadonlyMap<st
 
 const knownHeads = new WeakMap<EtcdDisk, Uint8Array>();
 
-/** It never changes, and is asked for all the time. */
+/** Cached, because the head never changes and is read constantly. */
 function walHead(disk: EtcdDisk): Uint8Array {
   let bytes = knownHeads.get(disk);
   if (bytes === undefined) {
@@ -387,7 +387,7 @@ function walHead(disk: EtcdDisk): Uint8Array {
   return bytes;
 }
 
-/** A damaged WAL is one whose last record is not what its checksum says. */
+/** A damaged WAL has a checksum mismatch in its last record. */
 function walBytes(disk: EtcdDisk): Uint8Array {
   const bytes = encodeWal(disk);
   if (disk.damage === damages.walChecksum) {

@@ -1,4 +1,4 @@
-/** What is seen of an agent that acts: whether it wrote down before that it would. */
+/** Tests invariant I8: an agent logs its decision before it acts. */
 import { expect, test } from 'vitest';
 import { SimChance } from './chance.js';
 import { Invariants } from './invariants.js';
@@ -21,14 +21,14 @@ async function world() {
   return { invariants, cluster, faults: await SimFaults.of(cluster) };
 }
 
-test('an act of which nothing was written down is a breach', async () => {
+test('an action without a logged decision violates I8', async () => {
   const { invariants, cluster } = await world();
   const [node] = cluster.nodes;
   invariants.onAction(node!, { kind: 'disarm', what: 'an alarm' });
   expect(invariants.breaches.map(({ invariant }) => invariant)).toEqual(['I8']);
 });
 
-test('one that was written down is none, though the host has an older disk since', async () => {
+test("a logged action does not violate I8, even if the host's disk is rolled back later", async () => {
   const { invariants, cluster, faults } = await world();
   await faults.make({ kind: 'copyDisk', on: 'follower' });
   await faults.make({ kind: 'wipe', on: 'follower', etcd: 'killed' });

@@ -1,14 +1,14 @@
-/** What an agent wrote into its event files, held against what it does (I8). */
+/** Checks an agent's actions against its event files (I8). */
 import { type AgentEvent, agentEventSchema } from '@etcd-agent/protocol';
 import { epochMs } from './clock.js';
 import type { SimHost } from './sim-host.js';
 
-/** A decision is carried out within this time; a stop and its verification may be long. */
+/** The maximum time from a decision to its action. A stop and its verification can be slow. */
 const decidedMsMax = 120_000;
 
 /**
- * Whether the agent has written down lately that it would act. A try that repeats one that failed a moment ago need not be
- * said again.
+ * Whether the agent has recently logged a decision to act. A retry of a recently failed action needs no new decision
+ * event.
  */
 export function hasWrittenDecision(host: SimHost, nowMs: number): boolean {
   return eventsOf(host).some(

@@ -1,6 +1,6 @@
 /**
- * The faults of scenarios, made in the simulated world. Each is carried out at one moment; what takes time (a repair by
- * hand) goes on beside the others.
+ * Injects scenario faults into the simulator. Each fault takes effect at one instant. Those that take time, such as a
+ * manual repair, continue in the background.
  */
 import { clusterId, memberId } from '@etcd-agent/etcd';
 import type { Fault, FaultKind, Target } from '../../scenarios/scenario.js';
@@ -13,12 +13,12 @@ import type { SimCluster } from './sim-cluster.js';
 import type { DiskCopy } from './sim-disk.js';
 import { addressOf, nodeName } from './sim-identities.js';
 
-/** Whose the data of another cluster is. */
+/** The IDs in the data of a foreign cluster. */
 const foreign = { clusterId: clusterId('f0f0f0f0f0f0f0f0'), memberId: memberId('0f0f0f0f0f0f0f0f') };
 
-/** Between two tries of a person. */
+/** The operator's retry interval. */
 const askAgainMs = 2_000;
-/** By when agents compare the keys of members that go on running, where no alarm tells them to. */
+/** Without an alarm, agents compare the keys of running members within this time. */
 const comparedMs = 60 * 60_000;
 
 type HealStore = AgentHost['heal'];
@@ -29,7 +29,10 @@ export class SimFaults {
   readonly #roles = new Map<string, string>();
   readonly #copies = new Map<string, DiskCopy>();
   readonly #background = new Set<Promise<void>>();
-  /** When everything that was begun ends by itself, milliseconds of the run: sleeping agents, hosts without power. */
+  /**
+   * When the last timed fault, such as a suspended agent or a power cut, ends. In milliseconds since the start of the
+   * run.
+   */
   longestMs = 0;
 
   readonly #first: number;
@@ -39,7 +42,7 @@ export class SimFaults {
     this.#first = cluster.nodes.length;
   }
 
-  /** Roles are those of now. */
+  /** Assigns the roles from the cluster's current state. */
   static async of(cluster: SimCluster): Promise<SimFaults> {
     const faults = new SimFaults(cluster);
     const leader = (await cluster.leader()) ?? cluster.nodes[0]!;
@@ -67,7 +70,7 @@ export class SimFaults {
     await (this.#makers[fault.kind] as (fault: Fault) => void | Promise<void>)(fault);
   }
 
-  /** Nothing of a fault is still going on. */
+  /** Whether all background faults have finished. */
   get quiet(): boolean {
     return this.#background.size === 0;
   }
@@ -89,7 +92,7 @@ export class SimFaults {
     });
   }
 
-  /** What an operator asks of an agent through its door, again and again until it has an answer. */
+  /** Sends an operator request to an agent, retrying until it succeeds. */
   #ask(node: string, change: Parameters<HealStore['change']>[0]): void {
     const { clock } = this.cluster;
     let answered = false;
@@ -106,7 +109,7 @@ export class SimFaults {
     ask();
   }
 
-  /** Returns whether somebody led, who raised it. */
+  /** Returns false if there was no leader to raise the alarm. */
   #raise(type: AlarmType, node: string): boolean {
     const memberId = this.#host(node).disk.member(this.cluster.dataDir)?.memberId;
     return memberId !== undefined && this.cluster.etcd.raiseAlarm(type, memberId);
@@ -156,7 +159,7 @@ export class SimFaults {
       this.#each(on, (node) => {
         const copy = this.#copies.get(node);
         const { disk, service } = this.#host(node);
-        // An etcd of the agent's own supervisor is started by nobody else.
+        // Only the agent starts an etcd that runs under its own supervisor.
         const starts = service.flavour === 'systemd';
         service.stop(10_000, () => {
           if (copy !== undefined) disk.putBackMember(copy, this.cluster.dataDir);

@@ -1,6 +1,6 @@
 /**
- * The Files port over a simulated disk, for one agent process. Reading takes no time. A change takes some, is durable
- * once it returns, and is there or not, at random or as a test has chosen, when process or power ended meanwhile.
+ * The Files port of one agent process over a simulated disk. Reads are instant. A change takes time and is durable once
+ * it returns. If the process dies or power fails first, the outcome is random unless a test has chosen it.
  */
 import { FileError, type Files, type WriteOptions } from '@etcd-agent/platform';
 import type { SimChance } from './chance.js';
@@ -15,13 +15,13 @@ export interface FilesOutside {
   readonly chance: SimChance;
   /** Free bytes of every file system. */
   readonly freeBytes: () => number;
-  /** Told of every change before it is made: the invariants watch what is deleted. */
+  /** Called before every change, so that the invariants can check deletions. */
   readonly onChange: (change: FileChange) => void;
-  /** What becomes of a change in which the process ends; undefined: chance decides. */
+  /** The outcome of a change during which the process dies. If undefined, it is random. */
   readonly fate?: () => Fate | undefined;
 }
 
-/** `torn`: half of it, where a change has halves. */
+/** `torn` means partly applied, which is possible only for non-atomic changes. */
 export type Fate = 'undone' | 'torn' | 'done';
 
 export interface FileChange {
@@ -30,10 +30,10 @@ export interface FileChange {
   readonly to?: string;
 }
 
-/** A small synced write, milliseconds. */
+/** The duration of a small synced write. */
 const writeMsMin = 0.05;
 const writeMsMax = 2;
-/** One in a hundred meets a busy disk. */
+/** One write in a hundred hits a busy disk. */
 const slowShare = 0.01;
 const slowMs = 200;
 const readBytesMaxDefault = 16 * 1024 * 1024;
@@ -52,7 +52,7 @@ export function simFiles(outside: FilesOutside): Files {
     });
   }
 
-  /** `torn`: what else a crash may leave than the old state and the new. */
+  /** `torn` applies the partial state that a crash can leave, if the change is not atomic. */
   function change<T>(change: FileChange, act: () => T, torn?: () => void): Promise<T> {
     return process.answer(({ resolve, reject }) => {
       const forget = process.atEnd(() => {
@@ -63,14 +63,14 @@ export function simFiles(outside: FilesOutside): Files {
           if (fate === 'torn' && torn !== undefined) torn();
           else act();
         } catch {
-          // It would have failed: nothing changed.
+          // The change would have failed, so nothing changes.
         }
       });
-      // A stopped process is in the middle of it until it goes on.
+      // In a suspended process, the change stays pending until the process resumes.
       const finish = () => {
         try {
           outside.onChange(change);
-          // Whoever was told has ended the process: the change has had its fate.
+          // The listener killed the process, and the exit handler has already settled the change.
           if (process.dead) return;
           resolve(act());
         } catch (error) {
@@ -164,7 +164,7 @@ export function simFiles(outside: FilesOutside): Files {
 
 const knownTexts = new WeakMap<Uint8Array, string>();
 
-/** What a file holds is never changed in place, and the same few files are read all the time. */
+/** Cached, because file contents are never modified in place and the same few files are read constantly. */
 function textOf(bytes: Uint8Array): string {
   let text = knownTexts.get(bytes);
   if (text === undefined) {
@@ -174,7 +174,7 @@ function textOf(bytes: Uint8Array): string {
   return text;
 }
 
-/** What a removal that was cut short leaves: every second name. */
+/** Simulates an interrupted removal by deleting every second entry. */
 function unlinkSome(disk: SimDisk, path: string): void {
   if (disk.observation(path) === undefined) throw missing('remove', path);
   for (const [index, name] of disk.list(path).entries()) {

@@ -1,6 +1,5 @@
 /**
- * One simulated host: disk, service manager, machine, and whichever agent process runs on it now. Agents come and go,
- * and with a power cut everything but the disk does.
+ * One simulated host: its disk, service manager, machine and current agent process. Only the disk survives a power cut.
  */
 import { type EtcdConnection, ownKeyPrefix } from '@etcd-agent/etcd';
 import type { AgentMethods, MemberSpec, Params, Pause, ResultOf } from '@etcd-agent/protocol';
@@ -30,7 +29,10 @@ import { type Listening, simPeers } from './sim-peers.js';
 import { SimProcess } from './sim-process.js';
 import { type ServiceFlavour, SimService } from './sim-services.js';
 
-/** What an agent does, told just before it takes effect. An agent that is killed at that moment has not done it. */
+/**
+ * An agent action, reported just before it takes effect. If the agent is killed at that moment, the action does not
+ * happen.
+ */
 export type AgentAction =
   | { readonly kind: 'stopEtcd' | 'startEtcd' | OfflineStep }
   | { readonly kind: 'file'; readonly change: FileChange }
@@ -57,13 +59,13 @@ export interface HostOutside {
   readonly etcd: EtcdModel;
   readonly log: SimLog;
   readonly identity: NodeIdentity;
-  /** Of its etcd. */
+  /** The etcd version. */
   readonly version: string;
-  /** Parts of healing that a test has replaced. */
+  /** The healing logic, in which a test may have replaced parts. */
   readonly parts: HealParts;
   readonly flavour: ServiceFlavour;
   readonly listening: (node: string) => Listening | 'refused' | 'noPower';
-  /** A snapshot that every host has, by its SHA-256. */
+  /** Looks up a snapshot by its SHA-256. Every host has every snapshot. */
   readonly snapshot: (sha256: string) => EtcdSnapshot | undefined;
   readonly onAction: (node: string, action: AgentAction) => void;
 }
@@ -72,18 +74,18 @@ interface RunningAgent {
   readonly process: SimProcess;
   readonly host: AgentHost;
   reconciler: Reconciler | undefined;
-  /** Steps of an operation that it is carrying out. */
+  /** The number of operation steps in progress. */
   operating: number;
-  /** Other changes that an operator has asked it for. */
+  /** The number of other operator-requested changes in progress. */
   ordered: number;
 }
 
-/** Whoever restarts the agent waits this long, and so does a host until it runs its first program. */
+/** The restart delay of the agent, which is also the minimum boot time of a host. */
 const agentRestartMs = 1_000;
 const bootMs = 5_000;
 const packagedEtcd = '/usr/bin/etcd';
 const orders: readonly string[] = ['etcd.restart', 'member.remove'] satisfies (keyof AgentMethods)[];
-/** How long etcd's program takes to make a data dir of a snapshot. */
+/** The maximum time that etcd's restore tool takes to create a data directory. */
 const restoreMsMax = 400;
 
 export class SimHost {
@@ -94,11 +96,11 @@ export class SimHost {
   readonly paths: AgentHost['paths'];
   readonly identity: StoredIdentity;
   powered = true;
-  /** What becomes of a change in which the agent ends; undefined: chance decides. */
+  /** The outcome of a file change during which the agent dies. If undefined, it is random. */
   fate: Fate | undefined;
   freeBytes = () => 20 * 1024 ** 3;
   #agent: RunningAgent | undefined;
-  /** Rises with everything that makes a planned start of an agent obsolete. */
+  /** Incremented to invalidate a scheduled agent start. */
   #epoch = 0;
 
   constructor(private readonly outside: HostOutside) {
@@ -139,18 +141,18 @@ export class SimHost {
     return this.outside.node;
   }
 
-  /** The version of the etcd that the distribution has installed. */
+  /** The version of the distribution's etcd package. */
   get program(): string {
     return new TextDecoder().decode(this.disk.read(packagedEtcd));
   }
 
-  /** Its package manager puts another one there: a running etcd keeps its own. */
+  /** Installs another etcd version, as the package manager would. A running etcd keeps its binary. */
   exchangeProgram(version: string): void {
     this.disk.unlink(packagedEtcd);
     this.disk.write(packagedEtcd, new TextEncoder().encode(version), 0o755);
   }
 
-  /** What stands on the agent port. */
+  /** Returns the state of the agent port. */
   listening(): Listening | 'refused' | 'noPower' {
     if (!this.powered) return 'noPower';
     const { process, reconciler } = this.#agent ?? {};
@@ -158,7 +160,7 @@ export class SimHost {
     return { process, peerView: () => this.outside.core.peerView(this.node, reconciler.healer) };
   }
 
-  /** What its agent has been told, as it is on the disk. */
+  /** Returns the spec stored on disk. */
   spec(): MemberSpec | undefined {
     const entry = this.disk.entry(this.paths.spec);
     return entry?.kind === 'file' ? jsonIn<MemberSpec>(entry.content) : undefined;
@@ -171,25 +173,25 @@ export class SimHost {
     return until === undefined ? 0 : Date.parse(until) - epochMs;
   }
 
-  /** Its agent is in the middle of a step that an operation asked for. */
+  /** Whether the agent is executing a step of an operation. */
   get operates(): boolean {
     return (this.#agent?.operating ?? 0) > 0;
   }
 
-  /** Its agent does what an operator has asked for, and did not decide to. */
+  /** Whether the agent is executing an operator's request rather than its own decision. */
   get obeys(): boolean {
     return (this.#agent?.ordered ?? 0) > 0;
   }
 
-  /** What its agent answers a coordinator, by the agent's own code. */
+  /** Handles a coordinator call with the real agent code. */
   async answer<M extends keyof AgentMethods>(
     method: M,
     params: Params<AgentMethods, M>,
   ): Promise<ResultOf<AgentMethods, M>> {
     const agent = this.#agent;
-    if (agent?.reconciler === undefined) throw new Error('it has not begun to listen');
+    if (agent?.reconciler === undefined) throw new Error('the agent is not listening yet');
     const { host, reconciler } = agent;
-    // What those methods use that an operation calls.
+    // Only the parts of the context that an operation's methods use.
     const context = {
       host,
       reconciler,
@@ -200,7 +202,7 @@ export class SimHost {
       onSpec: () => reconciler.healer.wake(),
       onFirstStart: () => undefined,
     } as unknown as CallContext;
-    // Of what it tells, nobody asks for more here, and the machine that runs this is none of its business.
+    // Callers need only these fields, and the real handler would inspect the machine that runs the tests.
     if (method === 'node.observe')
       return { pendingRestart: await this.#pending(host), waiting: [] } as unknown as ResultOf<
         AgentMethods,
@@ -225,7 +227,7 @@ export class SimHost {
     return spec && this.outside.core.pendingRestart(host, spec);
   }
 
-  /** Applies a spec and starts etcd, as a bootstrap does, by an agent that is there for this alone. */
+  /** Applies a spec and starts etcd as a bootstrap does, using a temporary agent process. */
   async bootstrap(spec: MemberSpec): Promise<void> {
     const { core } = this.outside;
     const host = this.#hostFor(new SimProcess(`${this.node}/bootstrap`));
@@ -235,7 +237,10 @@ export class SimHost {
     await core.startEtcd(host, spec.cluster.bootstrapId);
   }
 
-  /** Installs the host anew: its disk is empty, but for what enrolment and the spec leave. It is without power meanwhile. */
+  /**
+   * Reinstalls the host, which is powered off for `forMs`. Afterwards its disk holds only the enrollment files and the
+   * spec.
+   */
   async reinstall(spec: MemberSpec, forMs: number): Promise<void> {
     this.powerCut(forMs);
     for (const name of ['var', 'etc', 'run']) this.disk.unlink(`/${name}`);
@@ -314,13 +319,13 @@ export class SimHost {
     agent.reconciler = await core.startReconciler(host, () => this.identity, parts);
   }
 
-  /** As the agent has etcd's own program do it: under another name, which is changed when all of it is there. */
+  /** Like the real agent, restores into a temporary directory and renames it when it is complete. */
   async #restore({ files, clock }: AgentHost, sha256: string, order: DataDirRequest): Promise<void> {
     const snapshot = this.outside.snapshot(sha256);
     if (snapshot === undefined) throw new Error(`there is no snapshot ${sha256}`);
     const part = `${order.dataDir}.part`;
     await files.removeTree(part);
-    // All that is there of it until the program has ended.
+    // Only this directory exists until the restore tool finishes.
     await files.makeDirectory(`${part}/member`, { mode: 0o700 });
     await clock.sleep(this.outside.chance.between(0, restoreMsMax));
     this.disk.unlink(`${part}/member`);
@@ -403,7 +408,7 @@ export class SimHost {
     };
   }
 
-  /** What enrolment and certification leave on a host. */
+  /** Writes the files that enrollment and certificate issuance leave on a host. */
   #install(): void {
     const { identity } = this.outside;
     const { paths, disk } = this;
@@ -430,7 +435,7 @@ export class SimHost {
 
 const parsedFiles = new WeakMap<Uint8Array, unknown>();
 
-/** What a file holds is never changed in place. */
+/** Cached, because file contents are never modified in place. */
 function jsonIn<T>(content: Uint8Array): T {
   if (!parsedFiles.has(content)) parsedFiles.set(content, JSON.parse(new TextDecoder().decode(content)));
   return parsedFiles.get(content) as T;

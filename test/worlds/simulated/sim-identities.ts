@@ -1,6 +1,6 @@
 /**
- * Real certificates for simulated nodes: production code reads and verifies them. Made once per process, since they differ
- * from process to process and may not show in a run's log.
+ * Real certificates for simulated nodes, because production code reads and verifies them. They are generated once per
+ * process and differ between processes, so they must not appear in a run's log.
  */
 import { createAuthority, createRequest, generateKey, issue, readRequest } from '@etcd-agent/pki';
 
@@ -18,9 +18,9 @@ interface Leaf {
   readonly key: string;
 }
 
-/** The largest cluster there is, and two that are added. */
+/** The largest cluster plus two added nodes. */
 const nodesMax = 7;
-/** Before every simulated moment. */
+/** Earlier than any simulated time. */
 const issuedAt = new Date('2026-01-01T00:00:00Z');
 const p256 = { algo: 'ecdsa', size: 256 } as const;
 
@@ -32,7 +32,7 @@ export function nodeAddress(index: number): string {
   return `10.0.0.${index + 1}`;
 }
 
-/** Where it moves to. */
+/** The address of a node after a move. */
 export function movedAddress(node: string): string {
   return addressOf(node).replace('10.0.0.', '10.0.1.');
 }
@@ -41,7 +41,7 @@ export function addressOf(node: string): string {
   return nodeAddress(Number(node.slice('etcd'.length)));
 }
 
-/** The node that has this address, or had it, or moves there; undefined: none has. */
+/** Returns the node that has this address before or after a move, or undefined. */
 export function nodeAtAddress(address: string): string | undefined {
   const [, last] = /^10\.0\.[01]\.(\d+)$/.exec(address) ?? [];
   return last === undefined ? undefined : nodeName(Number(last) - 1);
@@ -49,7 +49,7 @@ export function nodeAtAddress(address: string): string | undefined {
 
 let made: Promise<ReadonlyMap<string, NodeIdentity>> | undefined;
 
-/** Identities of `etcd0` … by name. */
+/** Returns the identities by node name. */
 export function nodeIdentities(): Promise<ReadonlyMap<string, NodeIdentity>> {
   made ??= makeIdentities();
   return made;

@@ -1,6 +1,6 @@
 /**
- * Links from a command of the coordinator to agents: each call is answered by the agent's own handler, in its process. A link ends
- * with that process; what was asked for goes on without the one who asked.
+ * Links from a coordinator command to agents. The agent's real handler serves each call in the agent's process. A link
+ * closes when that process exits, and a request keeps running if its caller dies.
  */
 import { type AgentMethods, agentMethods, type Params, type ResultOf } from '@etcd-agent/protocol';
 import type { SimCluster } from './sim-cluster.js';
@@ -8,7 +8,7 @@ import type { SimProcess } from './sim-process.js';
 
 export interface SimLink {
   readonly node: string;
-  /** What its agent had been told when the link was made. */
+  /** The agent's spec generation when the link was opened. */
   readonly generation: number;
   call<M extends keyof AgentMethods>(
     method: M,
@@ -16,14 +16,14 @@ export interface SimLink {
   ): Promise<ResultOf<AgentMethods, M>>;
 }
 
-/** Told of each call as it is sent, and as its answer arrives. */
+/** Called when a call is sent and when its response arrives. */
 export type OnCall = (what: string) => void;
 
-/** An etcd that is stopped has 15 s to end, and its agent may be at an observation of its own. */
+/** Stopping etcd can take 15 s, and the agent may be busy with its own observation. */
 const callMsMax = 60_000;
 const helloMsMax = 5_000;
 
-/** Rejects where no agent answers. */
+/** Rejects if the agent does not respond. */
 export async function dial(
   cluster: SimCluster,
   command: SimProcess,
@@ -57,11 +57,11 @@ export async function dial(
         const host = cluster.host(node);
         if (!network.reach(from, node) || !host.powered) return;
         if (agent === undefined || agent.dead || host.agent?.process !== agent) {
-          back(() => fail('nobody listens'));
+          back(() => fail('no agent is listening'));
           return;
         }
         agent.deliver(() => {
-          const forget = agent.atEnd(() => back(() => fail('its agent has ended')));
+          const forget = agent.atEnd(() => back(() => fail('the agent exited')));
           const checked = agentMethods[method].params.parse(params) as Params<AgentMethods, M>;
           host
             .answer(method, checked)

@@ -1,12 +1,12 @@
 /**
- * What a run writes down, one line per thing that happened, with simulated time: the text that two runs of one seed must
- * have in common, and what a person reads to understand a failure.
+ * The log of a run: one line per event, with simulated time. Two runs of a seed must produce the same text, and it is
+ * the main tool for debugging a failure.
  */
 import type { Logger } from '@etcd-agent/platform';
 import type { SimClock } from './clock.js';
 import type { SimProcess } from './sim-process.js';
 
-/** A run that logs more than this has gone round in circles. */
+/** A run that logs more than this is stuck in a loop. */
 const linesMax = 400_000;
 
 export class SimLog {
@@ -27,7 +27,7 @@ export class SimLog {
     return this.#lines.slice(-lines).join('\n');
   }
 
-  /** The Logger port of one agent process: its warnings and what it says it does. */
+  /** The Logger port of one agent process. It records level info and above. */
   forAgent(node: string, process: SimProcess): Logger {
     const write = (level: string) => (fields: object | string, message?: string) => {
       if (process.dead) return;
@@ -52,7 +52,7 @@ function described(fields: object): string {
   const { err, event, ...rest } = fields as { err?: unknown; event?: { kind: string; rule: string } };
   const error = err instanceof Error ? ` err=${err.message}${causeOf(err)}` : '';
   const others = Object.keys(rest).length === 0 ? '' : ` ${JSON.stringify(rest)}`;
-  // The message of an event is that of the line.
+  // The log line already contains the event's message.
   const ofEvent = event === undefined ? '' : ` (${event.kind} ${event.rule})`;
   return `${error}${others}${ofEvent}`;
 }

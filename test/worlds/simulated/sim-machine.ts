@@ -1,4 +1,4 @@
-/** The Machine port of one simulated host: what it tells of boots, addresses, file systems and its disk's load. */
+/** The Machine port of one simulated host: boot ID, addresses, file systems and I/O pressure. */
 
 import type { AgentHost } from './agent-core.js';
 import type { SimDisk } from './sim-disk.js';
@@ -7,7 +7,7 @@ import type { SimProcess } from './sim-process.js';
 export interface MachineState {
   bootId: string;
   readonly addresses: string[];
-  /** Percent of the last ten seconds in which something waited for the disk. */
+  /** The percentage of the last ten seconds in which a task waited for I/O. */
   ioPressure: number;
 }
 

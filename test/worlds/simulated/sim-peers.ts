@@ -1,11 +1,11 @@
-/** The PeerLinks port: another host's agent is asked through the simulated network, while it lives. */
+/** The PeerLinks port, which queries other agents over the simulated network. */
 import type { PeerView } from '@etcd-agent/protocol';
 import type { AgentHost } from './agent-core.js';
 import type { SimClock } from './clock.js';
 import type { SimNetwork } from './network.js';
 import type { SimProcess } from './sim-process.js';
 
-/** What answers on a host's agent port now. */
+/** The agent that is listening on a host's agent port. */
 export interface Listening {
   readonly process: SimProcess;
   readonly peerView: () => PeerView;
@@ -16,7 +16,7 @@ export interface PeersOutside {
   readonly process: SimProcess;
   readonly clock: SimClock;
   readonly network: SimNetwork;
-  /** undefined: nobody listens there, or the host has no power. */
+  /** Returns 'refused' if no agent is listening, and 'noPower' if the host is off. */
   readonly listening: (node: string) => Listening | 'refused' | 'noPower';
 }
 

@@ -1,6 +1,6 @@
 /**
- * One incarnation of an agent, from its start to its end, as the simulated kernel sees it. Every answer of every port
- * goes through `deliver`: a killed process never gets one any more, a stopped one (SIGSTOP) gets them when it goes on.
+ * One agent process from start to exit, as the simulated kernel sees it. Every port result goes through `deliver`. A
+ * killed process receives no more results, and a suspended one (SIGSTOP) receives them when it resumes.
  */
 
 export class SimProcess {
@@ -18,13 +18,15 @@ export class SimProcess {
     return this.#state === 'running';
   }
 
-  /** Runs `resume` now, when the process goes on, or never. */
+  /** Runs `resume` now, or when the suspended process resumes. Drops it if the process is dead. */
   deliver(resume: () => void): void {
     if (this.#state === 'running') resume();
     else if (this.#state === 'stopped') this.#held.push(resume);
   }
 
-  /** What becomes of something half done when the process is killed, until the returned function is called. */
+  /**
+   * Registers a handler for unfinished work that runs if the process is killed. Returns a function that unregisters it.
+   */
   atEnd(act: () => void): () => void {
     this.#atEnd.add(act);
     return () => this.#atEnd.delete(act);
@@ -41,7 +43,7 @@ export class SimProcess {
     if (this.#state === 'running') this.#state = 'stopped';
   }
 
-  /** Everything that came meanwhile comes now, in its order. */
+  /** Delivers the results queued during the suspension, in order. */
   resume(): void {
     if (this.#state !== 'stopped') return;
     this.#state = 'running';
@@ -50,7 +52,7 @@ export class SimProcess {
     for (const act of held) this.deliver(act);
   }
 
-  /** An answer that this process waits for, told at once or later by `begin`. */
+  /** Returns a promise for this process to await. `begin` settles it immediately or later. */
   answer<T>(begin: (settle: { resolve(value: T): void; reject(error: Error): void }) => void): Promise<T> {
     return new Promise((resolve, reject) => {
       if (this.dead) return;

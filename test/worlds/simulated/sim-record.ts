@@ -1,6 +1,6 @@
 /**
- * What a simulated coordinator keeps of its cluster, as the bootstrap record does: which cluster it is now, what that was before,
- * and what is under way. Member specs follow from it.
+ * The simulated coordinator's equivalent of the cluster record: the current cluster, the previous clusters and the
+ * operation in progress. Member specs are derived from it.
  */
 import { bootstrapMemberId, clusterIdOf, type MemberId } from '@etcd-agent/etcd';
 import type { ClusterOperation, MemberSpec, PreviousCluster } from '@etcd-agent/protocol';
@@ -11,21 +11,21 @@ export interface SimRecord {
   readonly bootstrapId: string;
   readonly token: string;
   readonly clusterId: string;
-  /** Of every node, whether the cluster began with it or not. */
+  /** All nodes, including those that were not initial members. */
   readonly members: MemberSpec['initialCluster'];
   readonly unwanted: string[];
-  /** Nodes that came later, with the member whose place each takes. */
+  /** Nodes that were added later, each with the member that it replaces. */
   readonly replaces: { readonly node: string; readonly memberId: string }[];
-  /** One that moves, with where it serves until it has restarted. */
+  /** Moving nodes, each with the client URL that it serves until it restarts. */
   readonly moving?: { node: string; clientURL: string }[] | undefined;
-  /** The oldest that members run. */
+  /** The oldest etcd version among the members. */
   readonly version: string;
   readonly heartbeatInterval: number;
   readonly previous: readonly PreviousCluster[];
   readonly underWay: ClusterOperation | undefined;
 }
 
-/** Of a bootstrap that has ended. */
+/** Returns the record of a completed bootstrap. */
 export function recordOfSpec({ generation, cluster, initialCluster, etcd }: MemberSpec): SimRecord {
   const { bootstrapId, token, clusterId } = cluster;
   return {
@@ -45,7 +45,7 @@ export function recordOfSpec({ generation, cluster, initialCluster, etcd }: Memb
   };
 }
 
-/** `spec`: any of the cluster's, for what nobody changes. */
+/** `spec` is any spec of the cluster. It supplies the fields that never change. */
 export function specOfRecord(spec: MemberSpec, node: string, record: SimRecord): MemberSpec {
   const { hold: _, replaces: __, ...rest } = spec;
   const { generation, bootstrapId, token, clusterId, members, previous, underWay } = record;
@@ -97,7 +97,7 @@ function clientURLOf(peerURL: string): string {
   return peerURL.replace(/:2380$/, ':2379');
 }
 
-/** A cluster of the operation's nodes with a token of its own. */
+/** Returns the record of a new cluster with the operation's nodes and a new token. */
 export function restored(
   before: SimRecord,
   operation: Extract<ClusterOperation, { kind: 'restore' }>,
@@ -122,7 +122,7 @@ export function restored(
   };
 }
 
-/** The cluster that there was before, with the one that is given up now among its former ones. */
+/** Returns the record of the cluster before the restore, with the abandoned cluster added to `previous`. */
 export function undone(
   before: SimRecord,
   former: SimRecord,

@@ -1,7 +1,7 @@
 /**
- * Whoever runs etcd on one simulated host. Like systemd, it outlives agents and starts an enabled etcd at boot; or like the
- * agent's own supervisor, it ends with its agent, whose etcd runs on. Rule one and the record of the verified disk are checked by the same
- * code as on a real host.
+ * The service manager that runs etcd on one simulated host. The systemd flavour outlives agents and starts an enabled
+ * etcd at boot. The process flavour is the agent's own supervisor: it exits with the agent, and etcd keeps running. The
+ * start condition, including the disk verification, is checked by the same code as on a real host.
  */
 import { createHash } from 'node:crypto';
 import { parseEtcdConf } from '@etcd-agent/etcd';
@@ -34,9 +34,12 @@ export interface ServiceOutside {
   readonly disk: SimDisk;
   readonly etcd: EtcdModel;
   readonly bootId: () => string;
-  /** Of the etcd that the next start takes. */
+  /** The etcd version that the next start uses. */
   readonly version: () => string;
-  /** An agent is about to end a live etcd, or to start one. It may be dead afterwards, and does nothing then. */
+  /**
+   * Called before an agent stops a live etcd or starts one. If the callback kills the agent, the action does not
+   * happen.
+   */
   readonly onAgentStop: () => void;
   readonly onAgentStart: () => void;
 }
@@ -56,12 +59,12 @@ interface Run {
   stopping: boolean;
 }
 
-/** As in the drop-in and in the supervisor. */
+/** The same values as in the systemd drop-in and the supervisor. */
 const firstRestartMs = 100;
 const restartMsMax = 60_000;
 const wellAfterMs = 60_000;
 const startLimit = { withinMs: 60_000, starts: 3 };
-/** Forking, exec and a manager that has other things to do. */
+/** The time for fork, exec and the service manager's own latency. */
 const spawnMs = 5;
 const logBytesMax = 64 * 1024;
 
@@ -69,12 +72,12 @@ export class SimService {
   #unit: EtcdUnit | undefined;
   #phase: Phase = { kind: 'stopped', result: 'not running' };
   #run: Run | undefined;
-  /** systemd: enabled. process: started and not stopped since. */
+  /** With systemd: the unit is enabled. With the supervisor: etcd was started and has not been stopped since. */
   #wanted = false;
   #failures = 0;
   #starts: number[] = [];
   #log = '';
-  /** The agent whose supervisor runs; systemd needs none. */
+  /** The agent that runs the supervisor. Unused with systemd. */
   #agent: SimProcess | undefined;
   readonly #listeners = new Set<() => void>();
   readonly #system: SimProcess;
@@ -103,7 +106,7 @@ export class SimService {
     return this.#phase.kind;
   }
 
-  /** The port of one agent process. */
+  /** Returns the ServiceManager port for one agent process. */
   open(agent: SimProcess): ServiceManager {
     const { flavour } = this.outside;
     if (flavour === 'process') this.#takeOver(agent);
@@ -115,7 +118,7 @@ export class SimService {
           reject(error as Error);
         }
       });
-    // A host's agent does not see at once that somebody has asked a running etcd to end.
+    // As on a real host, the agent does not see immediately that a running etcd was asked to stop.
     let seen: { readonly state: ServiceState; readonly atMs: number; readonly run: Run } | undefined;
     const glance = () => {
       const atMs = this.outside.clock.nowMs;
@@ -184,7 +187,7 @@ export class SimService {
     };
   }
 
-  /** Ends etcd, politely first; it stays stopped. */
+  /** Stops etcd with SIGTERM, then SIGKILL after `deadlineMs`. It is not restarted. */
   stop(deadlineMs: number, then: () => void = () => undefined): void {
     if (this.outside.flavour === 'process') this.#wanted = false;
     this.#leaveWaiting();
@@ -216,7 +219,7 @@ export class SimService {
     }
   }
 
-  /** A person, or systemd at boot. */
+  /** A start by an operator, or by systemd at boot. */
   start(): void {
     this.#askForStart();
   }
@@ -226,7 +229,7 @@ export class SimService {
   }
 
   hang(): void {
-    // What systemd has been told before, it knows.
+    // Records a readiness notification that systemd received before the hang.
     this.#state();
     if (this.#run === undefined) return;
     this.#run.hanging = true;
@@ -347,7 +350,7 @@ export class SimService {
       onWal: (member) => disk.putMember(unit.dataDir, member),
       onEnd: (cause, lastWords) => {
         if (lastWords !== '') this.#write(lastWords);
-        // It may end before `start` has returned it.
+        // The process may exit before `start` has returned it.
         clock.after(0, () => this.#afterEnd(run, cause));
       },
     };
@@ -357,7 +360,7 @@ export class SimService {
     this.#change();
   }
 
-  /** As the drop-in's ExecStartPre. */
+  /** Models the drop-in's ExecStartPre. */
   async #recordStart(files: Files, unit: EtcdUnit): Promise<void> {
     const path = unit.startedWithFile!;
     const started = await wouldStartWith(files, unit).catch(() => undefined);
@@ -403,7 +406,7 @@ export class SimService {
     this.#become({ kind: 'waiting', lastExit, cancel });
   }
 
-  /** As the drop-in's ExecStopPost. */
+  /** Models the drop-in's ExecStopPost. */
   #endClearance(): void {
     const clearance = this.#unit?.diskVerifiedFile;
     if (clearance !== undefined) this.outside.disk.unlink(clearance);
@@ -482,7 +485,7 @@ export class SimService {
   }
 }
 
-/** Where systemd says "success". */
+/** The exits that systemd reports as "success". */
 function endedByItself(cause: ExitCause): boolean {
   return (
     (cause.kind === 'exited' && cause.code === 0) ||

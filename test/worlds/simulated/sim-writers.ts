@@ -1,5 +1,5 @@
 /**
- * Clients that write all the time, each key once, through whichever member answers, and remember what was acknowledged.
+ * Clients that continuously write unique keys through any responsive member and record which writes were acknowledged.
  */
 import type { EtcdAdmin } from '@etcd-agent/etcd';
 import type { SimCluster } from './sim-cluster.js';
@@ -34,7 +34,7 @@ export class SimWriters {
     client.put(key, value).then(
       () => this.acknowledged.set(key, value),
       () => {
-        // Nobody knows whether it was written; the next member takes the next one.
+        // The outcome of this write is unknown. The next write goes to the next member.
         this.#at += 1;
       },
     );

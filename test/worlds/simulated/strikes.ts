@@ -1,18 +1,18 @@
 /**
- * The acts of a host under repair, counted, and one blow at one of them. A repair that is run again with the same seed makes
- * the same acts up to the blow, so that every step of a repair can be struck, and none by chance.
+ * Records the actions of a host under repair and injects one fault at a chosen action. A rerun with the same seed
+ * performs the same actions up to the fault, so every step of a repair can be targeted deterministically.
  */
 import type { SimCluster } from './sim-cluster.js';
 import type { AgentAction } from './sim-host.js';
 
-/** One thing that the agent under repair did. */
+/** One action of the repairing agent. */
 export interface RepairAct {
   readonly what: string;
   readonly atMs: number;
   readonly isFile: boolean;
-  /** A crash may leave half of it. */
+  /** Whether a crash can leave the action partly applied. */
   readonly hasHalves: boolean;
-  /** An etcd runs on the host as it is done. */
+  /** Whether etcd is running on the host during the action. */
   readonly etcdRuns: boolean;
 }
 
@@ -20,16 +20,16 @@ type Victim = 'agent' | 'host' | 'etcd';
 
 export interface Strike {
   readonly victim: Victim;
-  /** Which act, from 0. */
+  /** The zero-based index of the action. */
   readonly act: number;
-  /** `before`: all that was going on has ended, and the act is not done. */
+  /** With `before`, all earlier work has finished and the action does not happen. */
   readonly moment: 'before' | 'half' | 'after';
 }
 
-/** How long what was struck stays away. */
+/** The downtime of a killed agent and of a host without power. */
 const agentAwayMs = 300;
 const hostAwayMs = 2_000;
-/** Acts that follow each other faster have nothing between them that could be struck. */
+/** Actions closer together than this have no distinct state between them for a fault to hit. */
 const gapMs = 5;
 
 interface Watched {
@@ -44,17 +44,17 @@ export class RepairWatch {
 
   constructor(private readonly strike: Strike | undefined) {}
 
-  /** From now on what this node's agent does is counted. */
+  /** Starts recording the actions of this node's agent. */
   begin(cluster: SimCluster, node: string): void {
     this.#watched = { cluster, node };
   }
 
-  /** And from now on no more. */
+  /** Stops recording. */
   end(): void {
     this.#watched = undefined;
   }
 
-  /** Returns whether the act is still done. */
+  /** Returns whether the action still takes place. */
   onAction(node: string, action: AgentAction): boolean {
     if (node !== this.#watched?.node) return true;
     const { cluster } = this.#watched;
@@ -90,8 +90,8 @@ export class RepairWatch {
 }
 
 /**
- * Every blow that differs from the others: right after each act; half way through each that has halves; and before each
- * that came after something else than the act before it, an answer or a wait.
+ * Lists all distinct fault points: after each action, halfway through each non-atomic action, and before each action
+ * that follows a response or a wait rather than directly following another action.
  */
 export function strikesAt(acts: readonly RepairAct[]): Strike[] {
   return acts.flatMap(({ what, atMs, hasHalves, etcdRuns }, act) => {

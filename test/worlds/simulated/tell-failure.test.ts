@@ -19,8 +19,8 @@ function failed(job: Job): JobResult {
   };
 }
 
-describe('a failure that is told', () => {
-  it('has the faults of the run, though they are long past, and the end of its log', () => {
+describe('a failure report', () => {
+  it('lists all faults of the run, even those before the log tail, and the log tail', () => {
     const lines = tellFailure(failed({ kind: 'seed', seed: '7', twice: true }), 1).split('\n');
     expect(lines).toContain('      2.000 fault    {"kind":"kill","on":"etcd1"}');
     expect(lines).toContain('  I6 at 4.0 s: not healed');
@@ -38,7 +38,7 @@ describe('a failure that is told', () => {
       { kind: 'scenario', name: 'a kill', version: '3.4.23', flavour: 'process', seed: 'x', twice: true },
       'npm run sim -- --scenario "a kill" --version 3.4.23 --verbose',
     ],
-  ])('ends with the command that repeats it', (job, command) => {
+  ])('ends with the command that reproduces the run', (job, command) => {
     expect(tellFailure(failed(job), 1).split('\n').at(-1)).toBe(`again: ${command}`);
   });
 });

@@ -1,11 +1,11 @@
-/** A run that failed, for a person: what was done to the cluster, what broke, how it ended, and how to see it again. */
+/** Formats a failed run: the injected faults, the violations, the log tail and the command that reproduces it. */
 import { maintenanceSeed, operatedIn } from './run-seed.js';
 import type { Job, JobResult } from './seed-worker.js';
 
-/** What the world does to the cluster, in the log. */
+/** Matches the log lines that describe the run's setup and faults. */
 const doneToIt = / (seed|scenario|fault|danger) /;
 
-/** `logLinesMax`: so many lines of the log's end. */
+/** `logLinesMax` is the length of the log tail. */
 export function tellFailure({ job, failures, log }: JobResult, logLinesMax: number): string {
   const lines = log.trimEnd().split('\n');
   const indented = (text: readonly string[], by: string) => text.map((line) => `${by}${line}`);
