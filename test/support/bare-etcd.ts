@@ -1,6 +1,6 @@
 /**
- * Real etcds without agents: started, killed and wiped by the test itself, on loopback. Clients speak TLS, because
- * production code knows no other way; members speak plainly to each other.
+ * Real etcd processes on loopback, without agents. The test itself starts, kills and wipes them. Clients use TLS,
+ * because production code supports nothing else; peers use plain HTTP.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { freePorts } from './ports.js';
 import { describeOutcome, runProgram } from './programs.js';
 import { waitFor } from './wait.js';
 
-/** Papers that serve as every member's and every client's, PEM texts and files. */
+/** One certificate shared by all members and clients, as PEM text and as files in `dir`. */
 export interface BarePapers {
   readonly ca: string;
   readonly cert: string;
@@ -82,7 +82,7 @@ export class BareEtcd {
     return this.#child !== undefined && this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
-  /** How it ended by itself; null while it runs, or when it was killed. */
+  /** Null while etcd runs, or if a signal killed it. */
   get exitCode(): number | null {
     return this.#child?.exitCode ?? null;
   }
@@ -126,7 +126,7 @@ export class BareEtcd {
   async kill(): Promise<void> {
     if (!this.running) return;
     this.#child!.kill('SIGKILL');
-    await waitFor(`the end of ${this.name}`, () => !this.running, 10_000, 5);
+    await waitFor(`${this.name} to exit`, () => !this.running, 10_000, 5);
   }
 
   async wipe(): Promise<void> {
@@ -135,12 +135,12 @@ export class BareEtcd {
   }
 }
 
-/** A quota, and a value that does not fit into it. */
+/** Both the backend quota and the size of a value that exceeds it. */
 const fullBytes = 1024 * 1024;
 
 /**
- * A snapshot of an etcd of its own that has these keys, saved by its own etcdctl; `full`: under its NOSPACE alarm. The etcd is gone when
- * it returns.
+ * Starts a temporary etcd, writes `keys` and saves a snapshot with the etcdctl of the same version. With `full`, the
+ * NOSPACE alarm is active in the snapshot. The etcd is stopped before this returns.
  */
 export async function foreignSnapshot(
   version: EtcdVersion,
@@ -154,7 +154,7 @@ export async function foreignSnapshot(
   try {
     const quota = full ? { ETCD_QUOTA_BACKEND_BYTES: String(fullBytes) } : {};
     etcd.start([{ name: etcd.name, peerURLs: [etcd.peerURL] }], 'new', quota);
-    await waitFor('its cluster version', () => /initial cluster version/.test(etcd.log), 20_000);
+    await waitFor('etcd to set its cluster version', () => /initial cluster version/.test(etcd.log), 20_000);
     for (const [key, value] of Object.entries(keys)) await etcd.admin.put(key, value);
     if (full) await etcd.admin.put('too/large', 'x'.repeat(fullBytes)).catch(() => {});
     const env = {

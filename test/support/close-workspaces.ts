@@ -1,4 +1,6 @@
-/** Set up for every test file, also of those that share a process: what it has left is closed when it ends. */
+/**
+ * Runs for every test file, including files that share a process, and closes the workspaces that the file left open.
+ */
 import { afterAll } from 'vitest';
 import { closeWorkspaces } from './workspace.js';
 

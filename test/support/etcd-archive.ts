@@ -1,4 +1,4 @@
-/** An archive of an etcd, as its authors publish it. */
+/** Builds etcd archives with the layout of the upstream releases. */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
@@ -10,7 +10,7 @@ export interface Archive {
   readonly sha256: string;
 }
 
-/** Made in `directory`, hardly compressed: that is quick, and leaves many pieces to be sent. */
+/** Creates the archive in `directory`. Minimal compression is fast, and makes an upload take many chunks. */
 export function etcdArchive(directory: string, version: EtcdVersion): Archive {
   const { etcd, etcdctl } = etcdBinaries(version);
   const etcdutl = join(dirname(etcd), 'etcdutl');
@@ -25,7 +25,7 @@ export function etcdArchive(directory: string, version: EtcdVersion): Archive {
   return archive;
 }
 
-/** Of these names in `directory`, links as links. */
+/** Archives `names` from `directory`, preserving links. */
 export function tarOf(file: string, directory: string, ...names: string[]): Archive {
   execFileSync('tar', ['-I', 'gzip -1', '-cf', file, '-C', directory, ...names]);
   return { file, sha256: sha256Of(file) };

@@ -1,17 +1,17 @@
-/** The real etcd binaries that the setup has unpacked, by version. Nothing is downloaded here. */
+/** The real etcd binaries that the setup script unpacked, by version. This module downloads nothing. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './programs.js';
 import { rotating } from './rotation.js';
 
 export interface EtcdBinaries {
-  /** Where the set-up has it from. */
+  /** The suite that the setup script installed this version from. */
   readonly suite: string;
   readonly version: string;
-  /** Absolute paths of the server and of the etcdctl that came with it. */
+  /** Absolute paths of the server and its matching etcdctl. */
   readonly etcd: string;
   readonly etcdctl: string;
-  /** Debian's packages have none. */
+  /** Debian's packages do not include etcdutl. */
   readonly etcdutl?: string;
 }
 
@@ -19,8 +19,9 @@ const knownVersions = ['3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.5.37', '3.6.18
 export type EtcdVersion = (typeof knownVersions)[number];
 
 /**
- * The versions that every release is tested with, oldest first, as far as the set-up could get them: a run names at its end those
- * that are missing. `npm test` has some of them, ETCD_AGENT_TEST_SUITES, whatever else is there: it is the same everywhere.
+ * The installed versions among those that every release is tested with, oldest first. A test run lists missing versions
+ * in its summary. `npm test` uses only ETCD_AGENT_TEST_SUITES, even if more are installed, so it is the same on every
+ * machine.
  */
 export const etcdVersions: readonly EtcdVersion[] = presentVersions();
 
@@ -50,22 +51,22 @@ export function requestedOr(version: EtcdVersion): EtcdVersion {
 /** The version for tests that do not depend on one. */
 export const usualVersion = rotatingEtcd(etcdVersions.at(-1)!);
 
-/** Throws, naming the command that gets them, where the binaries of `version` are not there. */
+/** If `version` is not installed, throws an error that names the install command. */
 export function etcdBinaries(version: EtcdVersion): EtcdBinaries {
   const found = readIndex().find((each) => each.version === version);
   if (found === undefined)
-    throw new Error(`there is no etcd ${version} in .cache/etcd: run node scripts/setup.mjs --test`);
+    throw new Error(`etcd ${version} is missing from .cache/etcd: run node scripts/setup.mjs --test`);
   return found;
 }
 
 function versionAskedFor(text: string): EtcdVersion {
   const found = knownVersions.find((version) => version === text);
   if (found === undefined)
-    throw new Error(`ETCD_AGENT_TEST_ETCD is ${text}, and tests have etcd ${knownVersions.join(', ')}`);
+    throw new Error(`ETCD_AGENT_TEST_ETCD is ${text}, but must be one of ${knownVersions.join(', ')}`);
   return found;
 }
 
-/** All of them where none is there: what starts one says which command gets it. */
+/** Returns all versions if none is installed, so that a test that starts etcd fails with the install command. */
 function presentVersions(): readonly EtcdVersion[] {
   const suites = process.env.ETCD_AGENT_TEST_SUITES?.split(',');
   const index = readIndex().filter(({ suite }) => suites?.includes(suite) ?? true);
@@ -81,5 +82,5 @@ function readIndex(): EtcdBinaries[] {
   }
 }
 
-/** For the environment of etcdctl, whose own limits are 2 s and 5 s: a busy machine takes its time. */
+/** Environment for etcdctl. Its default timeouts of 2 s and 5 s are too short on a busy machine. */
 export const patientEtcdctl = { ETCDCTL_DIAL_TIMEOUT: '20s', ETCDCTL_COMMAND_TIMEOUT: '60s' } as const;

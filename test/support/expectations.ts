@@ -1,10 +1,10 @@
-/** What several test files say of an outcome or a cluster, with everything a person needs to see when it does not hold. */
+/** Shared assertions on command outcomes and clusters, with diagnostic output on failure. */
 import { expect } from 'vitest';
 import { describeOutcome, type Outcome } from './programs.js';
 import type { RecordView, TestCluster } from './test-cluster.js';
 import { waitFor } from './wait.js';
 
-/** The exit code, and on stderr every one of `words`. */
+/** Asserts the exit code, and that stderr matches each of `words`. */
 export function expectEnd(outcome: Outcome, code: number, ...words: (string | RegExp)[]): void {
   expect(outcome.code, describeOutcome(outcome)).toBe(code);
   for (const word of words) {
@@ -14,13 +14,14 @@ export function expectEnd(outcome: Outcome, code: number, ...words: (string | Re
 }
 
 /**
- * The cluster is whole and it is the one that was recorded: the bootstrap has ended with 0, every member is healthy under
- * the expected id, every node is on `existing`, and exactly one etcd runs on every data dir. Returns the record.
+ * Asserts that the cluster is healthy and matches its record: bootstrap exited with 0, every member is healthy and has
+ * the expected ID, every node's initial cluster state is `existing`, and exactly one etcd runs per data directory.
+ * Returns the record.
  */
 export async function expectWhole(cluster: TestCluster, outcome: Outcome): Promise<RecordView> {
   expectEnd(outcome, 0);
   const record = cluster.record()!;
-  expect(record.completedAt, 'the record says that the bootstrap is complete').toBeDefined();
+  expect(record.completedAt, 'completedAt in the cluster record').toBeDefined();
   const { stdout } = await cluster.must(['status', '-o', 'json']);
   const status = JSON.parse(stdout) as {
     cluster: { id: string };
@@ -32,8 +33,8 @@ export async function expectWhole(cluster: TestCluster, outcome: Outcome): Promi
   expect(members.sort()).toEqual(expected.sort());
   for (const node of cluster.nodes) {
     expect(node.confValue('ETCD_INITIAL_CLUSTER_STATE'), `etcd.conf of ${node.name}`).toBe('existing');
-    // It may serve a moment before its agent has written down which process it is.
-    await waitFor(`the etcd of ${node.name} to be on record`, () => node.etcdPid() !== undefined);
+    // etcd can start serving just before its agent records the process.
+    await waitFor(`the etcd of ${node.name} to be recorded by its agent`, () => node.etcdPid() !== undefined);
     expect(node.etcdPids(), `etcd processes on the data dir of ${node.name}`).toEqual([node.etcdPid()]);
   }
   return record;

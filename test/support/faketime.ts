@@ -1,16 +1,16 @@
-/** A clock that is wrong, for one process: libfaketime, unpacked by the setup. */
+/** Skews the clock of one process with libfaketime, which the setup script unpacks. */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './programs.js';
 
-/** Environment under which a program's wall clock is `offset` off, such as `+10s`. Throws where the library is not there. */
+/** Returns an environment that shifts the wall clock by `offset`, such as `+10s`. Throws if the library is missing. */
 export function wrongClock(offset: string): Readonly<Record<string, string>> {
   const libraries = join(root, '.cache', 'faketime', 'usr', 'lib');
   const found = (existsSync(libraries) ? readdirSync(libraries) : [])
     .map((triplet) => join(libraries, triplet, 'faketime', 'libfaketimeMT.so.1'))
     .find(existsSync);
   if (found === undefined)
-    throw new Error('there is no libfaketime in .cache/faketime: run node scripts/setup.mjs --test');
-  // The monotonic clock stays true: Node's timers would not fire otherwise.
+    throw new Error('libfaketime is missing from .cache/faketime: run node scripts/setup.mjs --test');
+  // Node's timers would not fire if the monotonic clock were faked too.
   return { LD_PRELOAD: found, FAKETIME: offset, FAKETIME_DONT_FAKE_MONOTONIC: '1' };
 }

@@ -1,9 +1,12 @@
-/** What a directory looks like to the byte, to the minute: two equal fingerprints mean that nobody touched it. */
+/** Fingerprints a directory's content and metadata. Equal fingerprints mean that the directory was not modified. */
 import { createHash } from 'node:crypto';
 import { lstatSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Every file's content hash, mode, inode and modification time, by relative path. `[]` for a directory that is not there. */
+/**
+ * Lists every file's content hash, mode, inode and modification time, by relative path. Returns `[]` if `dir` is
+ * missing.
+ */
 export function fingerprint(dir: string, ignore: RegExp = /$^/): string[] {
   return visit(dir, '', ignore);
 }

@@ -1,4 +1,4 @@
-/** Who an attacker on the wire can be: somebody with a certificate of their own making, an agent, a relay. */
+/** Simulated untrusted peers on loopback: one with a self-signed certificate, a compromised agent, and a relay. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createAuthority } from '@etcd-agent/pki';
@@ -7,13 +7,13 @@ import { limits } from '@etcd-agent/protocol';
 import type { TestCluster } from './test-cluster.js';
 import type { TestNode } from './test-node.js';
 
-/** PEM. */
+/** Both fields are PEM. */
 export interface Papers {
   readonly certificate: string;
   readonly key: string;
 }
 
-/** Papers that nobody vouches for. */
+/** Creates an identity that no CA of the cluster trusts. */
 export function throwAwayPapers(CN = 'nobody'): Promise<Papers> {
   return createAuthority({
     subject: { CN, names: [] },
@@ -23,20 +23,20 @@ export function throwAwayPapers(CN = 'nobody'): Promise<Papers> {
   });
 }
 
-/** The link certificate and key of an enrolled agent, as somebody who took its host over has them. */
+/** The link certificate and key of an enrolled agent, as exposed by a compromised host. */
 export function papersOfAgent(node: TestNode): Papers & { readonly agentCa: string } {
   return JSON.parse(readFileSync(join(node.stateDir, 'identity.json'), 'utf8')) as Papers & {
     agentCa: string;
   };
 }
 
-/** The coordinator's own: only a thief has them. */
+/** The link certificate and key of the coordinator, for tests in which they are stolen. */
 export function papersOfCoordinator({ stateDir }: TestCluster): Papers {
   const read = (name: string) => readFileSync(join(stateDir, 'link', name), 'utf8');
   return { certificate: read('coordinator.pem'), key: read('coordinator-key.pem') };
 }
 
-/** A raw link to `port` of this host: whatever is there is trusted, frames are sent as they are. */
+/** Opens a raw link to `port` on loopback. It does not verify the server, and sends frames unchanged. */
 export function dialRaw(
   port: number,
   path: string,
@@ -56,7 +56,7 @@ export function dialRaw(
   });
 }
 
-/** Listens as an agent would, with `papers`, and hands every connection over. */
+/** Listens like an agent, with `tlsIdentity`, and passes every connection to `serve`. */
 export function listenRaw(
   port: number,
   subprotocol: string,
@@ -73,14 +73,15 @@ export function listenRaw(
 }
 
 export interface Relay {
-  /** Every frame that went through, in order. */
+  /** Every relayed frame, in order. */
   readonly frames: string[];
   close(): Promise<void>;
 }
 
 /**
- * A man in the middle: ends TLS on `port` with papers of its own, dials `to` with `papers`, and hands every WebSocket
- * frame on unchanged. It cannot show the other side's certificate to either end without the key that belongs to it.
+ * A man in the middle: terminates TLS on `port` with a self-signed certificate, dials `to` with `tlsIdentity`, and
+ * forwards every WebSocket frame unchanged. It cannot present either side's certificate to the other without the
+ * matching key.
  */
 export async function relay(
   port: number,

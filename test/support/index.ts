@@ -1,4 +1,4 @@
-/** What the integration tests use; the files beside this one say what each of them is. */
+/** Shared helpers for the integration tests. */
 export * from './bare-etcd.js';
 export * from './etcd-archive.js';
 export * from './etcd-binaries.js';

@@ -1,9 +1,9 @@
-/** Striking while a bootstrap runs: at the moment it says that it begins a phase, or after a while drawn from a seed. */
+/** Injects faults into a running bootstrap, either when it reports a phase or after a seeded random delay. */
 
 import type { Outcome } from './programs.js';
 import type { TestCluster } from './test-cluster.js';
 
-/** How the lines begin that a first bootstrap writes to stderr, in order. */
+/** Prefixes of the progress lines that a first bootstrap writes to stderr, in order. */
 export const bootstrapPhases = [
   'Inspect the nodes',
   'Enrol',
@@ -15,7 +15,7 @@ export const bootstrapPhases = [
 ] as const;
 
 export interface Strike {
-  /** The line was seen, and `act` was run. */
+  /** True if the line appeared and `act` ran. */
   readonly struck: boolean;
   readonly outcome: Outcome;
 }
@@ -43,7 +43,7 @@ export async function strikeAt(
   return { struck: acted !== undefined, outcome };
 }
 
-/** Numbers in [0, 1) that the seed determines (mulberry32), so that a failing moment can be struck again. */
+/** A seeded generator (mulberry32) of numbers in [0, 1), so that the timing of a failure can be reproduced. */
 export function seeded(seed: number): () => number {
   let state = seed >>> 0;
   return () => {

@@ -1,15 +1,15 @@
-/** One more address of this machine, on its loopback device, that can be taken away again: that takes root. */
+/** Adds and removes an extra address on the loopback device. Requires root. */
 import { spawnSync } from 'node:child_process';
 
 export interface LoopbackAddress {
   add(): void;
-  /** Again does no harm. */
+  /** Idempotent. */
   remove(): void;
 }
 
 /**
- * Adds `address`, which nothing else may use. Without root there is none: that fails where CI is set, so that it cannot go
- * unnoticed there, and elsewhere calls `skip` with the reason.
+ * Adds `address`, which nothing else may use. Without root, calls `skip` with the reason, or throws if CI is set, so
+ * that CI never skips the test silently.
  */
 export function addLoopbackAddress(address: string, skip: (why: string) => never): LoopbackAddress {
   const change = (verb: 'add' | 'del') =>
@@ -18,11 +18,11 @@ export function addLoopbackAddress(address: string, skip: (why: string) => never
     const { status, stderr, error } = change('add');
     return status === 0 ? undefined : `ip address add ${address}: ${String(error ?? stderr).trim()}`;
   };
-  // One that a run which was killed has left is as good as a new one.
+  // A killed test run may have left the address behind.
   change('del');
   const failure = add();
   if (failure !== undefined) {
-    const why = `another address needs root: ${failure}`;
+    const why = `adding a loopback address needs root: ${failure}`;
     if (process.env.CI !== undefined) throw new Error(why);
     return skip(why);
   }

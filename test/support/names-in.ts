@@ -1,7 +1,7 @@
-/** A directory that somebody else makes, renames and removes meanwhile. */
+/** Lists a directory that another process may create, rename or remove concurrently. */
 import { readdirSync } from 'node:fs';
 
-/** The names in it; none where it is not there now. */
+/** Returns an empty list if the directory does not exist. */
 export function namesIn(directory: string): readonly string[] {
   try {
     return readdirSync(directory);

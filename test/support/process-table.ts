@@ -1,6 +1,6 @@
 /**
- * Which processes belong to a test: those whose command line or environment names its directory. That finds an etcd that
- * nobody remembers having started, which no list of pids would.
+ * Finds the processes of a test by its directory in their command line or environment. Unlike a list of PIDs, this also
+ * finds an orphaned etcd.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { sleep, waitFor } from './wait.js';
@@ -9,18 +9,18 @@ export interface ProcessView {
   readonly pid: number;
   /** Command line, joined by spaces. */
   readonly command: string;
-  /** ETCD_DATA_DIR of its environment. */
+  /** ETCD_DATA_DIR in the process's environment. */
   readonly dataDir: string | undefined;
 }
 
-/** Running processes (zombies are not) that name `dir`, but for this one. */
+/** Lists the running processes that mention `dir`, excluding zombies and this process. */
 export function processesOf(dir: string): ProcessView[] {
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid)
     .flatMap((name) => {
       const command = readProc(name, 'cmdline').replaceAll('\0', ' ').trim();
       const environment = readProc(name, 'environ').split('\0');
-      // A directory is named where a longer name does not go on from it.
+      // Do not match a longer name that only starts with `dir`.
       const names = (text: string) =>
         text
           .split(dir)
@@ -33,8 +33,8 @@ export function processesOf(dir: string): ProcessView[] {
 }
 
 /**
- * False for a zombie: it has ended, whoever has not looked yet. A process whose first thread is a zombie while others are
- * still ending has not: it may hold its ports.
+ * False for a zombie, which has exited but has not been reaped. True if the main thread is a zombie while other threads
+ * are still exiting, because the process may still hold its ports.
  */
 export function isRunning(pid: number): boolean {
   const stat = readProc(String(pid), 'stat');
@@ -58,19 +58,19 @@ export function kill(pid: number, signal: NodeJS.Signals): void {
   }
 }
 
-/** Sends SIGKILL and waits for the end. */
+/** Sends SIGKILL and waits for the process to exit. */
 export async function killAndWait(pid: number): Promise<void> {
   kill(pid, 'SIGKILL');
-  await waitFor(`the end of process ${pid}`, () => !isRunning(pid), 10_000, 5);
+  await waitFor(`process ${pid} to exit`, () => !isRunning(pid), 10_000, 5);
 }
 
-/** Ends every process that names `dir` and returns when none is left. Throws where one cannot be ended. */
+/** Kills every process that mentions `dir`, and waits for all to exit. Throws if one survives. */
 export async function endProcessesOf(dir: string): Promise<void> {
-  // One in the middle of a write to a slow disk ends when that is done.
+  // A process that is writing to a slow disk exits only after the write completes.
   for (const endMs = performance.now() + 30_000; performance.now() < endMs; ) {
     const left = processesOf(dir);
     if (left.length === 0) return;
-    // Supervisors first: they would start again what ends.
+    // Kill the agents first, or they would restart etcd.
     const agents = left.filter(({ dataDir }) => dataDir === undefined);
     for (const { pid } of agents.length > 0 ? agents : left) kill(pid, 'SIGKILL');
     await sleep(20);
@@ -82,7 +82,7 @@ export async function endProcessesOf(dir: string): Promise<void> {
   );
 }
 
-/** The same at once, for the end of this process. */
+/** Synchronous variant for exit handlers. */
 export function endProcessesOfNow(dir: string): void {
   for (let round = 0; round < 5; round += 1) for (const { pid } of processesOf(dir)) kill(pid, 'SIGKILL');
 }

@@ -1,11 +1,13 @@
-/** The two programs under test, run as people run them: the real files, an environment of their own, an end in bounded time. */
+/**
+ * Runs the two programs under test as users do: from their real entry points, with a clean environment and a timeout.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { resolve } from 'node:path';
 
 /** The checkout, whether this module runs from its source or from test/dist. */
 export const root = import.meta.dirname.replace(/\/test(\/dist)?\/support$/, '');
 
-/** ETCD_AGENT_TEST_ROOT runs the programs of another checkout: a copy that was broken on purpose. */
+/** ETCD_AGENT_TEST_ROOT selects the programs of another checkout, such as a copy with a planted bug. */
 const programsRoot = process.env.ETCD_AGENT_TEST_ROOT ?? root;
 
 export const programs = {
@@ -13,20 +15,20 @@ export const programs = {
   agent: resolve(programsRoot, 'agent/bin/etcd-agent.js'),
 } as const;
 
-/** Longest that any run of a program may take before the test ends it: no test waits for ever. */
+/** The default timeout, after which a program is killed so that no test hangs. */
 const runMsMax = 180_000;
 
 export interface RunOptions {
-  /** What the program reads; without it, its standard input is empty. */
+  /** Empty by default. */
   readonly stdin?: string;
-  /** Added to an environment that holds PATH and HOME only. */
+  /** Added to a minimal environment with PATH and HOME. */
   readonly env?: Readonly<Record<string, string>>;
   readonly timeoutMs?: number;
   readonly cwd?: string;
 }
 
 export interface Outcome {
-  /** Exit code; null where a signal ended it. */
+  /** Null if a signal killed the program. */
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
   readonly stdout: string;
@@ -34,19 +36,20 @@ export interface Outcome {
   readonly tookMs: number;
 }
 
-/** A program while it runs. */
 export interface Running {
   readonly pid: number;
-  /** What it has written so far. */
+  /** The output so far. */
   stdout(): string;
   stderr(): string;
-  /** Called with every whole line of stderr, from the next one on. */
+  /** Calls `listener` with each subsequent complete line of stderr. */
   onLine(listener: (line: string) => void): void;
   kill(signal: NodeJS.Signals): void;
   readonly ended: Promise<Outcome>;
 }
 
-/** Starts a file; a `.js` file runs under this very node. Its end never rejects; after `timeoutMs` it is SIGKILLed. */
+/**
+ * Starts a program, using the current Node.js for a `.js` file. `ended` never rejects. Sends SIGKILL after `timeoutMs`.
+ */
 export function startProgram(file: string, args: readonly string[], options: RunOptions = {}): Running {
   const began = performance.now();
   const [command, first] = file.endsWith('.js') ? [process.execPath, [file]] : [file, []];
@@ -79,7 +82,7 @@ export function startProgram(file: string, args: readonly string[], options: Run
   };
 }
 
-/** Runs a file to its end. */
+/** Runs a program until it exits. */
 export function runProgram(
   file: string,
   args: readonly string[],
@@ -88,9 +91,9 @@ export function runProgram(
   return startProgram(file, args, options).ended;
 }
 
-/** Everything a person would want to see when an outcome is not the expected one. */
+/** Formats an outcome for a failure message. */
 export function describeOutcome({ code, signal, stdout, stderr, tookMs }: Outcome): string {
-  return `ended with ${signal ?? code} after ${Math.round(tookMs)} ms\n--- stdout\n${stdout}\n--- stderr\n${stderr}`;
+  return `exited with ${signal ?? code} after ${Math.round(tookMs)} ms\n--- stdout\n${stdout}\n--- stderr\n${stderr}`;
 }
 
 function endOf(child: ChildProcess): Promise<{ code: number | null; signal: NodeJS.Signals | null }> {
@@ -100,10 +103,10 @@ function endOf(child: ChildProcess): Promise<{ code: number | null; signal: Node
   });
 }
 
-/** What is printed begins with `coordinator`, and not with its path in this checkout. */
+/** Makes printed commands start with `coordinator` instead of its path in this checkout. */
 const asInstalled = { COORDINATOR_CHECKOUT: '' };
 
-/** Nothing of the caller's ETCD_…, ETCDCTL_… or COORDINATOR_… settings: a test says itself what it means. */
+/** Omits the caller's ETCD_*, ETCDCTL_* and COORDINATOR_* variables, so that each test sets its own. */
 function environment(more: RunOptions['env'] = {}): NodeJS.ProcessEnv {
   return {
     PATH: process.env.PATH,

@@ -1,23 +1,23 @@
-/** A file system that is soon full: a tmpfs, which takes root to mount. */
+/** A small tmpfs for full-disk tests. Mounting it requires root. */
 import { spawnSync } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** The smallest that a tmpfs gives room for. */
+/** The smallest unit that a tmpfs allocates. */
 const page = Buffer.alloc(4_096);
 
 export interface SmallDisk {
   readonly path: string;
-  /** Takes all that is left. */
+  /** Uses up all free space. */
   fill(): void;
-  /** Gives it back. */
+  /** Frees the space that `fill` used. */
   empty(): void;
   unmount(): void;
 }
 
 /**
- * Mounts a tmpfs of `size` (as mount takes it, `8m`) at `path`. Without root there is none: that fails where CI is set,
- * so that it cannot go unnoticed there, and elsewhere calls `skip` with the reason.
+ * Mounts a tmpfs of `size` (in mount's syntax, such as `8m`) at `path`. Without root, calls `skip` with the reason, or
+ * throws if CI is set, so that CI never skips the test silently.
  */
 export function mountSmall(path: string, size: string, skip: (why: string) => never): SmallDisk {
   mkdirSync(path, { recursive: true });
@@ -33,7 +33,7 @@ export function mountSmall(path: string, size: string, skip: (why: string) => ne
     fill() {
       const file = openSync(filler, 'w');
       try {
-        // Until the file system says so: others may write there meanwhile, so what it has left is no number to rely on.
+        // Write until ENOSPC. Other processes may write concurrently, so the reported free space is unreliable.
         for (;;) writeSync(file, page);
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error;
@@ -43,7 +43,7 @@ export function mountSmall(path: string, size: string, skip: (why: string) => ne
     },
     empty: () => rmSync(filler),
     unmount() {
-      // Lazily: a process that is on its way out may still hold a file of it.
+      // Unmount lazily, because an exiting process may still have a file open.
       const { status, stderr } = spawnSync('umount', ['-l', path]);
       if (status !== 0) throw new Error(`umount ${path}: ${String(stderr)}`);
     },

@@ -1,6 +1,6 @@
 /**
- * A cluster on loopback for one test: real agents, the real coordinator, a real etcd. It starts with a topology file and
- * nothing running; a test takes it as far as it wants.
+ * A loopback cluster for one test, with real agents, coordinator and etcd. Initially only the topology file exists; the
+ * test runs the setup steps that it needs.
  */
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -31,20 +31,20 @@ const tokenLifeMs = 10 * 60_000;
 
 export interface TestClusterOptions {
   readonly version?: EtcdVersion;
-  /** How many nodes, default 3; they are called etcd0, etcd1, ... */
+  /** The number of nodes, named etcd0, etcd1 and so on. Defaults to 3. */
   readonly nodes?: number;
   readonly names?: readonly string[];
-  /** Of all nodes, default 127.0.0.1. */
+  /** The address of all nodes. Defaults to 127.0.0.1. */
   readonly address?: string;
-  /** Name of the cluster. */
+  /** The cluster name. */
   readonly name?: string;
-  /** The `pki:` value, as YAML; default P-256, which is quick. */
+  /** The `pki:` value, as YAML. Defaults to P-256 keys, which are fast to generate. */
   readonly pki?: string;
-  /** The `healing:` value, as YAML; without it, the defaults. */
+  /** The `healing:` value, as YAML. Defaults to the product's settings. */
   readonly healing?: string;
 }
 
-/** The parts of bootstrap.json that tests look at. */
+/** The fields of bootstrap.json that tests read. */
 export interface RecordView {
   readonly bootstrapId: string;
   readonly clusterId: string;
@@ -57,7 +57,7 @@ export interface RecordView {
   }[];
 }
 
-/** Makes the directory, the ports and the topology. Nothing runs yet. */
+/** Creates the directory and topology file and allocates ports, without starting any process. */
 export async function testCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   const names = options.names ?? Array.from({ length: options.nodes ?? 3 }, (_, index) => `etcd${index}`);
   const binaries = etcdBinaries(options.version ?? usualVersion);
@@ -72,7 +72,7 @@ export async function testCluster(options: TestClusterOptions = {}): Promise<Tes
   return cluster;
 }
 
-/** The same, gone when the test ends that this is the context of: what runs on takes CPU from the tests after it. */
+/** Like `testCluster`, but closes the cluster when the test finishes, so that it takes no CPU from later tests. */
 export async function clusterOf(
   { onTestFinished }: Pick<TestContext, 'onTestFinished'>,
   options: TestClusterOptions = {},
@@ -117,12 +117,12 @@ export class TestCluster {
     writeFileSync(this.topologyFile, text);
   }
 
-  /** Runs `coordinator --state <stateDir> ...args` to its end. `stateDir` names another state. */
+  /** Runs `coordinator --state <stateDir> ...args` until it exits. `options.stateDir` overrides the state directory. */
   coordinator(args: readonly string[], options: RunOptions & { stateDir?: string } = {}): Promise<Outcome> {
     return this.startCoordinator(args, options).ended;
   }
 
-  /** The same, while it runs. */
+  /** Like `coordinator`, but returns the running process. */
   startCoordinator(args: readonly string[], options: RunOptions & { stateDir?: string } = {}): Running {
     return startProgram(
       programs.coordinator,
@@ -131,7 +131,7 @@ export class TestCluster {
     );
   }
 
-  /** Runs a command that must succeed. Throws with all its output where it does not. */
+  /** Runs a command, and throws with its full output if it fails. */
   async must(args: readonly string[], options: RunOptions & { stateDir?: string } = {}): Promise<Outcome> {
     const outcome = await this.coordinator(args, options);
     if (outcome.code !== 0) throw new Error(`coordinator ${args.join(' ')} ${describeOutcome(outcome)}`);
@@ -139,8 +139,8 @@ export class TestCluster {
   }
 
   /**
-   * `init`, a token for every node, put there, every agent started: all that comes before a bootstrap. What needs no process of its own
-   * has none here, which saves a third of a second of CPU, hundreds of times; tests of these commands run them.
+   * Prepares for bootstrap: runs `init`, installs a token on each node and starts the agents. The commands run
+   * in-process, which saves a third of a second of CPU hundreds of times. Their own tests run them as programs.
    */
   async prepare(count = this.nodes.length): Promise<void> {
     const { init } = await offlineCommands();
@@ -155,10 +155,10 @@ export class TestCluster {
     await this.startAgents(first);
   }
 
-  /** A token for every named node (default: all), put there as `etcd-agent enrol` does. */
+  /** Creates a token for each named node (default: all) and installs it as `etcd-agent enrol` does. */
   async giveTokens(names: readonly string[] = this.nodes.map(({ name }) => name)): Promise<void> {
     const { token } = await offlineCommands();
-    // One after the other: a coordinator command that changes the state holds its lock.
+    // Sequential, because a coordinator command that changes the state holds the state lock.
     for (const name of names) {
       const { table } = await token(this.context, name, { lifeMs: tokenLifeMs, replace: false });
       await this.node(name).keepJoinToken(table!);
@@ -169,12 +169,12 @@ export class TestCluster {
     await Promise.all(nodes.filter(({ agentRuns }) => !agentRuns).map((node) => node.startAgent()));
   }
 
-  /** `bootstrap --yes`, whatever it ends with. */
+  /** Runs `bootstrap --yes` without checking the exit code. */
   bootstrap(...more: string[]): Promise<Outcome> {
     return this.coordinator(['bootstrap', '--yes', ...more]);
   }
 
-  /** bootstrap.json of the state; undefined before there is one. */
+  /** Reads bootstrap.json. Returns undefined if it does not exist yet. */
   record(stateDir = this.stateDir): RecordView | undefined {
     try {
       return JSON.parse(readFileSync(join(stateDir, 'bootstrap.json'), 'utf8')) as RecordView;
@@ -184,14 +184,14 @@ export class TestCluster {
     }
   }
 
-  /** What `coordinator env` prints. */
+  /** The variables that `coordinator env` prints. */
   async etcdctlVariables(): Promise<Readonly<Record<string, string>>> {
     const { env } = await offlineCommands();
     const { document } = await env(this.context);
     return (document as unknown as { variables: Record<string, string> }).variables;
   }
 
-  /** etcdctl of the cluster's own version, with the environment that `coordinator env` prints. */
+  /** Runs the etcdctl of the cluster's version, with the environment that `coordinator env` prints. */
   async etcdctl(args: readonly string[], endpoints = this.nodes): Promise<Outcome> {
     const env = {
       ...(await this.etcdctlVariables()),
@@ -201,29 +201,29 @@ export class TestCluster {
     return runProgram(this.binaries.etcdctl, args, { env, timeoutMs: 90_000 });
   }
 
-  /** Pids of every node's etcd, as the agents have them on record. */
+  /** The PID of each node's etcd, as recorded by its agent. */
   etcdPids(): Readonly<Record<string, number | undefined>> {
     return Object.fromEntries(this.nodes.map((node) => [node.name, node.etcdPid()]));
   }
 
-  /** Every agent, then every etcd, by SIGKILL: all hosts lose their power. */
+  /** Simulates a power failure on all hosts: sends SIGKILL to every agent, then to every etcd. */
   async killEverything(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.endAgent()));
     await Promise.all(this.nodes.flatMap((node) => node.etcdPids()).map(killAndWait));
   }
 
-  /** Keeps a copy of everything on disk as it is now; nothing may run. What `goBack` returns to. */
+  /** Saves the on-disk state for `restoreDiskState`. No process may be running. */
   remember(): void {
     for (const path of this.paths) copy(path, this.aside(path));
   }
 
-  /** Ends every process and puts everything on disk back to what `remember` saw. */
+  /** Kills every process and restores the state that `saveDiskState` saved. */
   async goBack(): Promise<void> {
     await this.killEverything();
     for (const path of this.paths) copy(this.aside(path), path);
   }
 
-  /** Ends everything of it now instead of at the end of the file. */
+  /** Cleans up the cluster now instead of at the end of the test file. */
   close(): Promise<void> {
     return closeWorkspace(this.dir);
   }
@@ -232,7 +232,7 @@ export class TestCluster {
     return silentContext(this.stateDir);
   }
 
-  /** All that a cluster writes, but for logs and configuration. */
+  /** Every path that a cluster writes, except for logs and agent configuration. */
   private get paths(): string[] {
     const ofNodes = this.nodes.flatMap((node) => [node.stateDir, node.runDir, node.dataDir, node.confDir]);
     return [this.stateDir, ...ofNodes];

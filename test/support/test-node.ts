@@ -1,4 +1,4 @@
-/** One host of a test cluster: its directory, its agent as a process, its etcd as the process that the agent started. */
+/** One host of a test cluster: its directory, its agent process, and the etcd process that the agent starts. */
 import { spawn } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -56,7 +56,7 @@ export class TestNode {
     return `${this.peerScheme}://${this.host}:${this.ports.peer}`;
   }
 
-  /** The address as it stands before a port. */
+  /** The address as written before a port, with brackets for IPv6. */
   private get host(): string {
     return this.address.includes(':') ? `[${this.address}]` : this.address;
   }
@@ -75,7 +75,7 @@ export class TestNode {
       ...change,
     };
     const host = /^"?(127\.[\d.]+):/.exec(settings.listen)?.[1];
-    // Whatever else it listens on by a test's wish, nothing outside this machine is dialled for it.
+    // Never dial outside this machine, even if a test configures another listen address.
     this.listensOn = host ?? this.address;
     const lines = Object.entries(settings).map(([key, value]) => `${key}: ${value}`);
     writeFileSync(this.configFile, `${lines.join('\n')}\n`);
@@ -91,7 +91,8 @@ export class TestNode {
 
   /** Starts the agent and returns when it listens. `env` is added to its environment. */
   async startAgent(env: Readonly<Record<string, string>> = {}): Promise<number> {
-    if (this.agent !== undefined && isRunning(this.agent)) throw new Error(`the agent of ${this.name} runs`);
+    if (this.agent !== undefined && isRunning(this.agent))
+      throw new Error(`the agent of ${this.name} is already running`);
     const log = openSync(this.logFile, 'a', 0o600);
     try {
       const [command, ...first] = this.agentProgram.endsWith('.js')
@@ -110,7 +111,7 @@ export class TestNode {
     await waitFor(
       `the agent of ${this.name} to listen`,
       async () => {
-        if (!isRunning(pid)) throw new Error(`the agent of ${this.name} ended:\n${this.agentLog()}`);
+        if (!isRunning(pid)) throw new Error(`the agent of ${this.name} exited:\n${this.agentLog()}`);
         return acceptsConnections(this.listensOn, this.ports.agent, 1_000);
       },
       30_000,
@@ -118,7 +119,7 @@ export class TestNode {
     return pid;
   }
 
-  /** Throws where the agent was never started. */
+  /** Throws if the agent was never started. */
   get agentPid(): number {
     if (this.agent === undefined) throw new Error(`the agent of ${this.name} was never started`);
     return this.agent;
@@ -128,12 +129,12 @@ export class TestNode {
     return this.agent !== undefined && isRunning(this.agent);
   }
 
-  /** SIGKILL by default: what a power cut leaves of the process. etcd goes on. */
+  /** Defaults to SIGKILL, which gives the agent no chance to clean up, as in a power failure. etcd keeps running. */
   async endAgent(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     if (this.agent === undefined) return;
     kill(this.agent, signal);
     const pid = this.agent;
-    await waitFor(`the end of the agent of ${this.name}`, () => !isRunning(pid), 20_000, 5);
+    await waitFor(`the agent of ${this.name} to exit`, () => !isRunning(pid), 20_000, 5);
   }
 
   pauseAgent(): void {
@@ -144,12 +145,12 @@ export class TestNode {
     kill(this.agentPid, 'SIGCONT');
   }
 
-  /** Runs another command of the agent program: enrol, status. */
+  /** Runs another agent subcommand, such as `enrol` or `status`. */
   agentCommand(args: readonly string[], options: RunOptions = {}): Promise<Outcome> {
     return runProgram(this.agentProgram, ['--config', this.configFile, ...args], options);
   }
 
-  /** Pid of the etcd that the agent has on record, where it runs. */
+  /** The PID of the etcd that the agent recorded, if that process is running. */
   etcdPid(): number | undefined {
     if (!existsSync(join(this.stateDir, 'process.json'))) return undefined;
     const { child } = JSON.parse(readFileSync(join(this.stateDir, 'process.json'), 'utf8')) as {
@@ -159,7 +160,7 @@ export class TestNode {
     return pid !== undefined && isRunning(pid) ? pid : undefined;
   }
 
-  /** Pids of all etcd processes on this node's data dir, whoever remembers them. */
+  /** The PIDs of all etcd processes that use this node's data directory, including unrecorded ones. */
   etcdPids(): number[] {
     return processesOf(this.dir)
       .filter(({ dataDir }) => dataDir === this.dataDir)
@@ -168,7 +169,7 @@ export class TestNode {
 
   async killEtcd(): Promise<void> {
     const pid = this.etcdPid();
-    if (pid === undefined) throw new Error(`no etcd of ${this.name} runs`);
+    if (pid === undefined) throw new Error(`etcd is not running on ${this.name}`);
     await killAndWait(pid);
   }
 
@@ -176,13 +177,13 @@ export class TestNode {
     return existsSync(this.logFile) ? readFileSync(this.logFile, 'utf8') : '';
   }
 
-  /** The text of a file under the node's directory; undefined where it is missing. */
+  /** Reads a file under the node's directory. Returns undefined if it is missing. */
   read(...path: string[]): string | undefined {
     const file = join(this.dir, ...path);
     return existsSync(file) ? readFileSync(file, 'utf8') : undefined;
   }
 
-  /** A value of etcd.conf, such as that of `ETCD_INITIAL_CLUSTER_STATE`. */
+  /** Reads a setting from etcd.conf, such as `ETCD_INITIAL_CLUSTER_STATE`. */
   confValue(name: string): string | undefined {
     return new RegExp(`^${name}="?([^"\\n]*)"?$`, 'm').exec(this.read('etc', 'etcd.conf') ?? '')?.[1];
   }

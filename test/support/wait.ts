@@ -1,11 +1,11 @@
-/** Waiting in tests: always for something, always with an end. */
+/** Waits for a condition, always with a timeout. */
 
-/** A look that takes longer waits for something itself. */
+/** A poll that takes longer than this is blocked rather than using CPU. */
 const restMsMax = 1_000;
 
 /**
- * Looks until `look` gives something other than undefined or false: every `everyMs`, and after a long look later, since it takes
- * CPU from what is looked at. Throws naming `what` after `timeoutMs`.
+ * Calls `poll` every `intervalMs` until it returns a value other than undefined or false. Backs off after a slow poll,
+ * which takes CPU from the system under test. After `timeoutMs`, throws an error that names `what`.
  */
 export async function waitFor<T>(
   what: string,
@@ -18,12 +18,12 @@ export async function waitFor<T>(
     const beganMs = performance.now();
     const found = await look();
     if (found !== undefined && found !== false) return found;
-    if (performance.now() > deadline) throw new Error(`waited ${timeoutMs} ms in vain: ${what}`);
+    if (performance.now() > deadline) throw new Error(`timed out after ${timeoutMs} ms waiting for: ${what}`);
     await restAfterLook(beganMs, everyMs);
   }
 }
 
-/** Between two looks: `leastMs`, and as long as the look from `beganMs` took, since most start a program or two. */
+/** Sleeps for as long as the poll took, and at least `minimumMs`, because most polls start a process or two. */
 export function restAfterLook(beganMs: number, leastMs: number): Promise<void> {
   return sleep(Math.max(leastMs, Math.min(performance.now() - beganMs, restMsMax)));
 }

@@ -1,6 +1,6 @@
 /**
- * Temporary directories that take everything with them: when the test file ends, however it ends, the processes that
- * name a directory are ended, none is left, and the directory is removed. close-workspaces.ts sees to that.
+ * Temporary directories with automatic cleanup. When a test file finishes, for any reason, close-workspaces.ts kills
+ * every process that mentions one of its directories and removes the directory.
  */
 import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,21 +9,21 @@ import { endProcessesOf, endProcessesOfNow } from './process-table.js';
 
 const workspaces = new Set<string>();
 
-/** A new directory. ETCD_AGENT_TEST_KEEP=1 leaves it there (without its processes) to look at. */
+/** Creates a directory. ETCD_AGENT_TEST_KEEP=1 keeps it for inspection; its processes are still killed. */
 export function workspace(prefix: string): string {
   const dir = realpathSync(mkdtempSync(join(tmpdir(), `etcd-agent-test-${prefix}-`)));
   workspaces.add(dir);
   return dir;
 }
 
-/** Ends what runs in `dir` and removes it. Throws where a process survives. */
+/** Kills the processes of `dir` and removes it. Throws if a process survives. */
 export async function closeWorkspace(dir: string): Promise<void> {
   await endProcessesOf(dir);
   workspaces.delete(dir);
   if (process.env.ETCD_AGENT_TEST_KEEP === undefined) rmSync(dir, { recursive: true, force: true });
 }
 
-/** Closes all that are left. Throws where a process survives. */
+/** Closes all remaining workspaces. Throws if a process survives. */
 export async function closeWorkspaces(): Promise<void> {
   const outcomes = await Promise.allSettled([...workspaces].map(closeWorkspace));
   const failed = outcomes.flatMap((outcome) =>
@@ -32,7 +32,7 @@ export async function closeWorkspaces(): Promise<void> {
   if (failed.length > 0) throw new AggregateError(failed, failed.map(({ message }) => message).join('\n'));
 }
 
-// The runner itself may be told to end.
+// Also clean up if the test runner itself is terminated.
 process.on('exit', () => {
   for (const dir of workspaces) endProcessesOfNow(dir);
 });

@@ -1,4 +1,4 @@
-/** Every link between the documents of this repository leads to a file that is there, and to a heading that it has. */
+/** Checks that every link between this repository's documents points to an existing file and heading. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { expect, it } from 'vitest';
@@ -13,7 +13,7 @@ const pages = [
     .map((name) => join(root, 'docs', name)),
 ];
 
-/** As GitHub makes it of a heading. */
+/** Derives the anchor as GitHub does. */
 function anchorOf(heading: string): string {
   return heading
     .toLowerCase()
@@ -33,12 +33,12 @@ function brokenLinks(page: string, text: string): string[] {
   });
 }
 
-it('every link leads somewhere', () => {
+it('every relative link in the documentation resolves', () => {
   expect(pages.length).toBeGreaterThan(15);
   expect(pages.flatMap((page) => brokenLinks(page, readFileSync(page, 'utf8')))).toEqual([]);
 });
 
-it('a link to a missing page or heading is found', () => {
+it('the link check detects a missing page and a missing heading', () => {
   const page = join(root, 'README.md');
   expect(
     brokenLinks(page, '[a](docs/none.md) [b](docs/install.md#nowhere) [c](docs/install.md#etcd-itself)'),

@@ -4,13 +4,13 @@ import { join, relative, resolve } from 'node:path';
 import { parseSync } from 'oxc-parser';
 import { expect, it } from 'vitest';
 
-// The walls of docs/dev/architecture.md, "Import rules", checked over every source file. A tree with a planted breach
-// is checked too, at the end: a wall that nothing can hit proves nothing.
+// Checks every source file against "Import rules" in docs/dev/architecture.md. The last test plants violations, to show
+// that the rules can fail.
 
 const root = resolve(import.meta.dirname, '../..');
 
 interface Source {
-  /** Path from the root, with slashes. */
+  /** Relative to the repository root, with forward slashes. */
   readonly path: string;
   readonly imports: readonly { readonly from: string; readonly typeOnly: boolean }[];
   readonly text: string;
@@ -18,9 +18,9 @@ interface Source {
 
 interface Wall {
   readonly name: string;
-  /** Which files stand behind it. */
+  /** Selects the files that the rule applies to. */
   readonly of: (path: string) => boolean;
-  /** Why one file breaks it, or undefined. */
+  /** Returns the offending import or text, or undefined if the file complies. */
   readonly breach: (source: Source) => string | undefined;
 }
 
@@ -79,12 +79,12 @@ const walls: readonly Wall[] = [
       )(source),
   },
   {
-    name: 'only the runner says that nothing was changed',
+    name: 'only the operation runner reports that nothing was changed',
     of: (path) => layerOf(path) !== -1 && !isTest(path) && !path.includes('/operations/runner/'),
     breach: mentions(/nothing (was|has been) changed/i),
   },
   ...['protocol', 'pki', 'etcd', 'platform', 'strict-yaml', 'offsite'].map((name) => ({
-    name: `packages/${name} imports nothing of ours`,
+    name: `packages/${name} imports no other workspace package`,
     of: inFolder(`packages/${name}`),
     breach: (source: Source) => imports(source, (from) => from.startsWith('@etcd-agent/')),
   })),
@@ -120,7 +120,7 @@ const walls: readonly Wall[] = [
     breach: (source) => imports(source, (from) => from.startsWith('@etcd-agent/agent')),
   },
   {
-    name: 'nothing reaches into another package by a path',
+    name: 'no file imports the internals of another package',
     of: () => true,
     breach: (source) =>
       imports(source, (from) => /^@etcd-agent\/(?!offsite\/formats$)[^/]+\//.test(from)) ??
@@ -139,7 +139,7 @@ const walls: readonly Wall[] = [
       )?.from,
   },
   {
-    name: 'a plan knows no clock, no chance, no process and never waits',
+    name: 'a plan is synchronous and uses no clock, randomness or process state',
     of: (path) => /\/plan\//.test(path) && !isTest(path),
     breach: ({ text }) =>
       /\b(Date|Math\.random|process|setTimeout|async|await|Promise|console)\b/.exec(
@@ -164,7 +164,7 @@ const walls: readonly Wall[] = [
     breach: ({ text }) => /'systemctl'/.exec(withoutComments(text))?.[0],
   },
   {
-    name: 'the next command after a refusal is written in the table of advice only',
+    name: 'next-step advice is defined only in base/advice',
     of: (path) => inFolder('coordinator/src')(path) && !path.startsWith('coordinator/src/base/advice/'),
     breach: ({ text }) => /(?:^|[{,])\s*next:\s*\[?\s*['"`].*/m.exec(withoutComments(text))?.[0],
   },
@@ -178,14 +178,14 @@ function onlyIn(library: string, folder: string): Wall {
   };
 }
 
-it('every wall stands', async () => {
+it('no source file violates an import rule', async () => {
   const sources = await sourcesOnce();
   expect(sources.length).toBeGreaterThan(80);
   expect(sources.map(({ path }) => path)).toContain('packages/page/src/main.tsx');
   expect(breaches(sources)).toEqual([]);
 });
 
-it('no file of the product imports itself by way of others, types included', async () => {
+it('product files have no import cycles, including type-only imports', async () => {
   const product = (await sourcesOnce()).filter(({ path }) => !isTest(path));
   expect(cycles(fileGraph(product))).toEqual([]);
   const planted = [
@@ -199,7 +199,7 @@ it('no file of the product imports itself by way of others, types included', asy
   ]);
 });
 
-it('no folders of a program import each other in a cycle', async () => {
+it('the folders of the agent and the coordinator have no import cycles', async () => {
   const programs = (await sourcesOnce()).filter(
     ({ path }) => /^(agent|coordinator)\//.test(path) && !isTest(path),
   );
@@ -211,12 +211,12 @@ it('no folders of a program import each other in a cycle', async () => {
   expect(cycles(folderGraph(planted))).toEqual(['agent/src/a > agent/src/b > agent/src/a']);
 });
 
-it.each(walls.map(({ name }) => name))('has something behind it: %s', async (name) => {
+it.each(walls.map(({ name }) => name))('the rule applies to at least one file: %s', async (name) => {
   const wall = walls.find((each) => each.name === name)!;
   expect((await sourcesOnce()).filter(({ path }) => wall.of(path)).length).toBeGreaterThan(0);
 });
 
-it('sees a breach of each wall', () => {
+it('detects planted violations, and allows type-only imports in plans', () => {
   const planted: [path: string, text: string][] = [
     ['packages/protocol/src/x.ts', `import { a } from '@etcd-agent/pki';`],
     ['packages/protocol/src/x.ts', `import { a } from 'node:fs';`],
@@ -339,7 +339,7 @@ async function readSources(): Promise<Source[]> {
 function sourceOf(path: string, text: string): Source {
   const { module, errors } = parseSync(path, text);
   if (errors.length > 0) throw new Error(`${path} cannot be read: ${errors[0]!.message}`);
-  // `import { type A }` loads the module all the same.
+  // `import { type A }` still loads the module.
   const isTypes = (start: number) => /^(import|export) type\b/.test(text.slice(start));
   const imported = module.staticImports.map(({ moduleRequest, start }) => ({
     from: moduleRequest.value,
@@ -352,7 +352,7 @@ function sourceOf(path: string, text: string): Source {
   );
   const loaded = module.dynamicImports.flatMap(({ moduleRequest: { start, end } }) => {
     const from = /^(['"])(.*)\1$/.exec(text.slice(start, end))?.[2];
-    // What is computed is told as it stands: no plan may load it.
+    // A computed specifier is reported as its source text, so no plan may use one.
     return [{ from: from ?? text.slice(start, end), typeOnly: false }];
   });
   return { path, imports: [...imported, ...exported, ...loaded], text };

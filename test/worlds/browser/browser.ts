@@ -1,4 +1,4 @@
-/** Opens the page in Chromium and records everything that it must never do. */
+/** Opens the page in Chromium and records forbidden behaviour. */
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 import { chromiumEnvironment, chromiumProgram } from './chromium.js';
 
@@ -10,7 +10,7 @@ export interface OpenPage {
 
 export const desktop = { width: 1280, height: 800 } as const;
 
-/** Ends a stuck test; not a claim about speed. */
+/** Timeout for a stuck test, not a performance requirement. */
 const waitMsMax = 90_000;
 
 export function launchBrowser(): Promise<Browser> {

@@ -1,4 +1,4 @@
-/** The table of things that happen to a command while it runs. */
+/** The table of disturbances that can affect a running command. */
 import {
   kill,
   type Outcome,

@@ -41,6 +41,6 @@ test.each([
   [`next: ${cli} install a --package FILE, then ${cli} bootstrap`, { kind: 'installAgents' }],
   [`next: ${cli} explain a`, undefined],
   [`next: ${cli} restart a --reboot`, undefined],
-])('the operator understands %j', (output, advice) => {
+])('parses the advice %j', (output, advice) => {
   expect(adviceIn(output, ['defrag'])).toEqual(advice);
 });

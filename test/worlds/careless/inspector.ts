@@ -48,8 +48,8 @@ export class Inspector {
   }
 
   /**
-   * Invariant 1, during a command: no lease expires and a watch misses no write. A watch that reconnects cannot resume at a
-   * compacted revision, so `mayCompact` tells whether the test itself has asked for that.
+   * Invariant 1, during a command: no lease expires and a watch misses no write. A watch that reconnects cannot resume
+   * at a compacted revision, so `mayCompact` returns whether the test itself requested a compaction.
    */
   whileStreaming<T>(act: () => Promise<T>, mayCompact: (result: T) => boolean = () => false): Promise<T> {
     return this.whileWriting(async (writer) => {
@@ -71,7 +71,7 @@ export class Inspector {
     const watch = setInterval(() => {
       const isMajority = (down: readonly TestNode[]) => nodes.length - down.length < quorum(nodes.length);
       const down = nodes.filter((node) => node.etcdPid() === undefined);
-      // The process table is slower than the agent's record, but never behind.
+      // Scanning the process table is slower than reading the agent's record, but never stale.
       if (isMajority(down) && isMajority(down.filter((node) => node.etcdPids().length === 0)))
         outage = down.map(({ name }) => name).join(', ');
     }, 100);

@@ -68,7 +68,7 @@ export async function runSeed({
   return { results, failure, writes: inspector.acknowledged.length, crashes: inspector.crashes };
 }
 
-/** Seeds take turns on the newest available patch of each minor version. */
+/** Seeds cycle through the newest available patch release of each minor version. */
 export function versionOfSeed(seed: number): EtcdVersion {
   const minor = `3.${4 + (seed % 4)}.`;
   return etcdVersions.findLast((version) => version.startsWith(minor)) ?? etcdVersions.at(-1)!;

@@ -136,7 +136,7 @@ export class Site {
     await node.startAgent();
   }
 
-  /** Plays an unrelated program that listens on a port. */
+  /** Simulates an unrelated program that listens on a port. */
   async occupy(address: string, port?: number): Promise<number> {
     const chosen = port ?? (await freePort());
     const server = createServer((socket) => socket.destroy());

@@ -21,9 +21,9 @@ export interface Schema {
   readonly default?: Value;
   readonly minimum?: number;
   readonly maximum?: number;
-  /** Of a duration or a size, such as `0s to 1d`. */
+  /** The range of a duration or size, such as `0s to 1d`. */
   readonly range?: string;
-  /** Of a value that is either a plain number or text with a unit. */
+  /** Set if the value is either a plain number or text with a unit. */
   readonly anyOf?: readonly Schema[];
 }
 

@@ -1,10 +1,10 @@
-/** What an agent has written about its healing: events, the journal of a repair under way, what it remembers. */
+/** Reads an agent's healing records: its events, the journal of the current repair and the repair history. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { AgentEvent } from '@etcd-agent/protocol';
 import type { TestNode } from '../../support/index.js';
 
-/** All events that are still kept, oldest first; a line that is just being written is left out. */
+/** All retained events, oldest first. Skips a partially written line. */
 function eventsOf(node: TestNode): AgentEvent[] {
   return ['events.jsonl.1', 'events.jsonl'].flatMap((name) =>
     (node.read('agent', name) ?? '')
@@ -13,12 +13,12 @@ function eventsOf(node: TestNode): AgentEvent[] {
   );
 }
 
-/** Number of the newest event: what comes after it came later. */
+/** The sequence number of the newest event, for use as `after` in `eventLines`. */
 export function newestEvent(node: TestNode): number {
   return eventsOf(node).at(-1)?.seq ?? 0;
 }
 
-/** `kind rule message`, one line per event after `after`, for people and for matching. */
+/** Formats each event after sequence number `after` as `kind rule message`, for output and for matching. */
 export function eventLines(node: TestNode, after = 0): string[] {
   return eventsOf(node)
     .filter(({ seq }) => seq > after)
@@ -33,7 +33,7 @@ export interface JournalView {
   readonly attempts: number;
 }
 
-/** The journal of the repair under way; undefined where none is. */
+/** The journal of the repair in progress, if any. */
 export function journalOf(node: TestNode): JournalView | undefined {
   const path = join(node.stateDir, 'repair.json');
   try {
@@ -57,7 +57,7 @@ export function repairsOf(node: TestNode): readonly PastRepair[] {
   return text === undefined ? [] : (JSON.parse(text) as { history: PastRepair[] }).history;
 }
 
-/** Directories with data that were moved aside on this node, absolute. */
+/** The absolute paths of this node's quarantined data directories. */
 export function quarantinesOn(node: TestNode): string[] {
   const beside = readdirSync(node.dir)
     .filter((name) => name.startsWith('data.quarantine-'))

@@ -1,4 +1,4 @@
-/** What a person does by hand to replace a member, with etcdctl and a shell, while this node's agent is stopped. */
+/** Replaces a member manually, as an operator would with etcdctl and a shell while the node's agent is stopped. */
 import { existsSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { killAndWait, startProgram, type TestNode, waitFor } from '../../support/index.js';
@@ -6,8 +6,8 @@ import { changeMembers } from './etcd-access.js';
 import type { HealingWorld } from './healing-world.js';
 
 /**
- * Ends etcd, moves the data away, removes whatever entries this node has, adds one, starts etcd until it is healthy, and
- * ends it again, for the agent to take over. Returns the new member's id.
+ * Kills etcd, moves its data aside, removes the node's member entries and adds a new one. Then runs etcd until it is
+ * healthy, and kills it so that the agent can take over. Returns the new member ID.
  */
 export async function replaceByHand(world: HealingWorld, node: TestNode): Promise<string> {
   const { cluster } = world;
@@ -27,14 +27,18 @@ export async function replaceByHand(world: HealingWorld, node: TestNode): Promis
   };
   const running = startProgram(cluster.binaries.etcd, [], { env });
   await world.orTold(
-    waitFor('the member started by hand', async () => (await world.list([node])) !== undefined, 30_000),
+    waitFor(
+      'the manually started member to serve',
+      async () => (await world.list([node])) !== undefined,
+      30_000,
+    ),
   );
   const id = await world.memberId(node);
   await killAndWait(running.pid);
   return id;
 }
 
-/** `NAME="value"` lines. */
+/** Parses `NAME="value"` lines. */
 function variablesIn(path: string): Record<string, string> {
   const lines = readFileSync(path, 'utf8').matchAll(/^(\w+)="(.*)"$/gm);
   return Object.fromEntries([...lines].map(([, name, value]) => [name!, value!]));

@@ -1,6 +1,6 @@
 /**
- * What operators do to the data of a cluster and to the room that it takes, all on one cluster of a version: list, get and
- * delete keys; the way out of NOSPACE; defragmentation in turn and its refusals; another quota.
+ * Data and maintenance commands, on one shared cluster per etcd version: listing, reading and deleting keys, recovery
+ * from NOSPACE, rolling defragmentation and its refusals, and quota changes.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,7 +23,7 @@ const quotaBytes = 20 * 1024 * 1024;
 const moreBytes = 64 * 1024 * 1024;
 
 export function dataRoomRows(version: EtcdVersion): void {
-  describe(`data and room of etcd ${version}`, () => {
+  describe(`data and maintenance commands on etcd ${version}`, () => {
     let cluster: TestCluster;
     let admin: EtcdAdmin;
 
@@ -48,12 +48,12 @@ export function dataRoomRows(version: EtcdVersion): void {
       expect(outcome.code, `coordinator ${args.join(' ')} ${describeOutcome(outcome)}`).toBe(code);
       return outcome;
     }
-    // biome-ignore lint/suspicious/noExplicitAny: documents of many kinds
+    // biome-ignore lint/suspicious/noExplicitAny: the JSON output differs by command
     async function told(args: readonly string[], code = 0): Promise<any> {
       return JSON.parse((await ends([...args, '-o', 'json'], code)).stdout);
     }
     const etcdOf = (args: readonly string[]) => etcdctl(cluster, cluster.nodes[0]!, args);
-    /** The steps of the newest operation of this kind, in order. */
+    /** The steps of the newest audited operation with this action, in order. */
     async function stepsOf(action: string): Promise<string[]> {
       const { operations } = await told(['audit', 'list']);
       const newest = operations.filter((each: { action: string }) => each.action === action).at(-1);
@@ -68,13 +68,13 @@ export function dataRoomRows(version: EtcdVersion): void {
         fileBytes: number;
       }[];
 
-    test('keys are counted by their paths, listed and read as bytes, and those of the product are not among them', async () => {
+    test('data list groups keys by prefix, data get prints raw values, and both hide internal keys', async () => {
       const names = Array.from(
         { length: 300 },
         (_, at) => `/kubernetes.io/${at % 3 === 0 ? 'pods' : 'secrets'}/ns/${at}`,
       );
       const others = ['/openshift.io/a', '/openshift.iox/b', '/keep/c', '/etcd-agent/mine', 'plain'];
-      // A few at a time: on a busy machine three hundred at once would time each other out.
+      // Write in batches, because 300 concurrent writes would time out on a busy machine.
       const all = [...names, ...others];
       for (let at = 0; at < all.length; at += 20)
         await Promise.all(all.slice(at, at + 20).map((name) => admin.put(name, `value of ${name}`)));
@@ -104,7 +104,7 @@ export function dataRoomRows(version: EtcdVersion): void {
       await ends(['data', 'get', '/etcd-agent/mine'], 1);
     });
 
-    test('a deletion is refused without the name of the cluster, for an empty prefix, and for keys of the product', async () => {
+    test('data delete refuses a missing or wrong cluster name, an empty prefix and internal keys', async () => {
       await ends(['data', 'delete', '/keep', '--yes'], 2);
       await ends(['data', 'delete', '/keep'], 2);
       await ends(['data', 'delete', '/keep', '--yes', '--confirm', 'another'], 6);
@@ -113,7 +113,7 @@ export function dataRoomRows(version: EtcdVersion): void {
       expect((await told(['data', 'list', '/keep'])).total).toBe(1);
     });
 
-    test('the preset deletes what the runbook deletes, after a snapshot that was tried, while others write', async () => {
+    test('data delete --preset openshift test-restores a snapshot, then deletes during concurrent writes', async () => {
       const snapshot = join(cluster.dir, 'before.snapshot.db');
       const writer = await Writer.start(cluster, '/others/');
       const done = await told([
@@ -131,7 +131,7 @@ export function dataRoomRows(version: EtcdVersion): void {
       const written = await writer.stop();
       expect(done).toMatchObject({ outcome: 'deleted', deleted: 302, left: 0 });
       expect(existsSync(snapshot)).toBe(true);
-      // One that took longer than a second is unknown: it may be there.
+      // A write that timed out after one second may still have been applied.
       const { total } = await told(['data', 'list', '/others']);
       expect(written.acknowledged.length).toBeGreaterThan(0);
       expect(total).toBeGreaterThanOrEqual(written.acknowledged.length);
@@ -141,14 +141,14 @@ export function dataRoomRows(version: EtcdVersion): void {
       expect(left).toContain('/keep/c');
       expect(left).toContain('/etcd-agent/mine');
       expect(left).not.toMatch(/kubernetes|openshift/);
-      // The keys are gone and the snapshot has them.
+      // The snapshot is saved and tested before any key is deleted.
       expect(await stepsOf('data delete')).toEqual(['save a snapshot', 'test the restore', 'delete']);
       expect(
         (await ends(['data', 'delete', '--preset', 'openshift', '--yes', '--confirm', 'test'], 0)).stderr,
       ).toContain('nothing to delete');
     });
 
-    test('from NOSPACE back to writes: what is said is done in order, and nothing is disarmed before', async () => {
+    test('compact, defrag and alarm disarm recover from NOSPACE, and disarming first is refused', async () => {
       const value = 'x'.repeat(200 * 1024);
       await expect(
         (async () => {
@@ -180,7 +180,7 @@ export function dataRoomRows(version: EtcdVersion): void {
     const roomOfAlarmed = async () =>
       (await told(['quota'], 3)).members as { node: string; leads: boolean }[];
 
-    test('while a member is down nobody is defragmented but by a word that writes may stop', async () => {
+    test('while a member is down, defrag requires --yes and quota set is refused', async () => {
       const node = cluster.nodes[2]!;
       await node.endAgent();
       await node.killEtcd();
@@ -193,16 +193,16 @@ export function dataRoomRows(version: EtcdVersion): void {
       await ends(['quota', 'set', String(moreBytes), '--yes'], 6);
       await node.startAgent();
       await waitFor(
-        'the member to be back',
+        'the member to be healthy again',
         async () => (await cluster.coordinator(['health'])).code === 0,
         60_000,
         500,
       );
-      // The quota that was refused is in no topology.
+      // The refused quota was not stored in the topology.
       await ends(['apply', '-f', cluster.topologyFile], 0);
     });
 
-    test('another quota is what every member runs with, restarted in turn under a client that writes', async () => {
+    test('quota set applies the quota with a rolling restart, leader last, while a client writes', async () => {
       const leader = (await roomOf()).find(({ leads }) => leads)!.node;
       const pids = cluster.etcdPids();
       const writer = await Writer.start(cluster, '/quota/');
@@ -217,15 +217,15 @@ export function dataRoomRows(version: EtcdVersion): void {
       expect((await told(['data', 'list', '/quota'])).total).toBeGreaterThanOrEqual(
         written.acknowledged.length,
       );
-      // Again: everybody runs with it already.
+      // Repeating the command restarts no member.
       expect((await told(['quota', 'set', '64MiB', '--yes'])).restarted).toEqual([]);
       expect(cluster.etcdPids()).toEqual(now);
-      // It would set the former quota again, which restarts members: that is asked about.
+      // The file would restore the previous quota and restart members, so apply requires confirmation.
       await ends(['apply', '-f', cluster.topologyFile], 2);
     });
 
-    test("with etcd's access control on, the operator's certificate is root's, and everything goes on", async () => {
-      // etcd makes this role itself where it is needed, from 3.4 on.
+    test('with authentication enabled, data, compact, defrag and restore work with the operator certificate', async () => {
+      // etcd 3.4 and later create this role automatically when it is needed.
       await etcdOf(['role', 'add', 'root']).catch(() => {});
       await etcdOf(['user', 'add', 'root:secret']);
       await etcdOf(['user', 'grant-role', 'root', 'root']);
@@ -239,7 +239,7 @@ export function dataRoomRows(version: EtcdVersion): void {
       });
       await ends(['compact', '--yes'], 0);
       expect((await told(['defrag', 'etcd0'])).members).toHaveLength(1);
-      // The restored cluster has access control as well.
+      // Authentication is also enabled in the restored cluster.
       await ends(['restore', snapshot, '--yes', '--confirm', 'test'], 0);
       expect((await told(['data', 'list', '/keep'])).total).toBe(1);
       await etcdOf(['auth', 'disable']);

@@ -1,6 +1,6 @@
 /**
- * The data of a member is gone, damaged, or older than it was, or its entry is: its own agent takes it out and in again, and
- * no acknowledged write is lost. Written once, run on each version of etcd.
+ * A member's data is lost, corrupt or rolled back, or the member is removed. Its agent must rejoin it to the cluster
+ * without losing an acknowledged write. These tests run on each etcd version.
  */
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
@@ -22,11 +22,11 @@ import {
 } from './faults.js';
 import { HealingWorld } from './healing-world.js';
 
-/** A server older than 3.4 does not tell of its alarms: agents ask it once a minute. */
+/** Before etcd 3.4, the member status omits alarms, so agents poll for them once a minute. */
 const alarmSeenMs = 90_000;
 
 type Role = 'leader' | 'follower';
-/** Which member each row breaks. */
+/** The role of the member that each test breaks. */
 const usualRoles = {
   killed: 'follower',
   running: 'leader',
@@ -41,11 +41,11 @@ const usualRoles = {
 type Row = keyof typeof usualRoles;
 
 export interface RowOptions {
-  /** Leaders where followers are broken elsewhere, and the other way round. */
+  /** Breaks a leader in the tests that break a follower by default, and vice versa. */
   readonly swapped?: boolean;
 }
 
-/** These rows, in order, on one cluster of three. */
+/** The tests run in order on one three-member cluster. */
 export function tellDataRows(version: EtcdVersion, { swapped = false }: RowOptions = {}): void {
   const roleIn = (name: Row) => (swapped ? otherRole(usualRoles[name]) : usualRoles[name]);
   const row = (
@@ -61,7 +61,8 @@ export function tellDataRows(version: EtcdVersion, { swapped = false }: RowOptio
 
   beforeAll(async () => {
     world = await HealingWorld.start({ version });
-    // For the rollback at the end: by then the others have seen this member for long enough.
+    // Copy the disk now for the rollback test. By the time it runs, the peers have observed this member for long
+    // enough.
     const old = world.nodes[2]!;
     await powerOff(old);
     copy = copyDisk(old);
@@ -70,7 +71,7 @@ export function tellDataRows(version: EtcdVersion, { swapped = false }: RowOptio
     return () => world.close();
   });
 
-  /** The first or the second node, in this role; the other one has the other. */
+  /** Gives one of the first two nodes `role`, and the other node the opposite role. */
   async function cast(role: Role): Promise<readonly [broken: TestNode, other: TestNode]> {
     const [first, second] = world.nodes as [TestNode, TestNode, TestNode];
     await world.makeLeader(second);
@@ -79,12 +80,12 @@ export function tellDataRows(version: EtcdVersion, { swapped = false }: RowOptio
 
   row(
     'killed',
-    (role) => `a ${role} that is killed and wiped joins again under a new id`,
+    (role) => `a ${role} that is wiped and killed rejoins with a new member ID`,
     async (role) => {
       const [broken] = await cast(role);
       const oldId = await world.memberId(broken);
       await world.round(() => wipe(broken, 'killed'), { repaired: [broken] });
-      // Where etcd was being started at the moment of the deletion, it starts empty, and its first words tell.
+      // If etcd was starting during the deletion, it starts empty, and the agent diagnoses it from its first log lines.
       world.expectRepaired(broken, /^rejoin(DataGone|Corrupt)$/, oldId);
       expect(await world.memberId(broken)).not.toBe(oldId);
     },
@@ -92,7 +93,7 @@ export function tellDataRows(version: EtcdVersion, { swapped = false }: RowOptio
 
   row(
     'running',
-    (role) => `a ${role} whose files are deleted while it runs joins again`,
+    (role) => `a ${role} rejoins after its data is deleted while it runs`,
     async (role) => {
       const [broken] = await cast(role);
       const oldId = await world.memberId(broken);
@@ -103,7 +104,7 @@ export function tellDataRows(version: EtcdVersion, { swapped = false }: RowOptio
 
   row(
     'walDamaged',
-    (role) => `a ${role} with a damaged WAL joins again; its data is kept aside`,
+    (role) => `a ${role} with a corrupt WAL rejoins, and its data is quarantined`,
     async (role) => {
       const [broken] = await cast(role);
       const oldId = await world.memberId(broken);
@@ -115,7 +116,7 @@ export function tellDataRows(version: EtcdVersion, { swapped = false }: RowOptio
 
   row(
     'dbDamaged',
-    (role) => `a ${role} with a cut-off database joins again; without a data dir, too`,
+    (role) => `a ${role} with a truncated database rejoins, as does a member without a data directory`,
     async (role) => {
       const [cutOff, gone] = await cast(role);
       const ids = await Promise.all([cutOff, gone].map((node) => world.memberId(node)));
@@ -129,7 +130,7 @@ export function tellDataRows(version: EtcdVersion, { swapped = false }: RowOptio
 
   row(
     'removed',
-    (role) => `a ${role} that somebody removed joins again`,
+    (role) => `a ${role} that is removed with etcdctl rejoins`,
     async (role) => {
       const [removed, other] = await cast(role);
       const oldId = await world.memberId(removed);
@@ -140,14 +141,14 @@ export function tellDataRows(version: EtcdVersion, { swapped = false }: RowOptio
 
   row(
     'different',
-    (role) => `a ${role} whose store differs joins again, and the alarm goes`,
+    (role) => `a ${role} with a diverged store rejoins, and the CORRUPT alarm is cleared`,
     async (role) => replaceDifferent(world, role, await cast(role)),
     300_000,
   );
 
   row(
     'rolledBack',
-    (role) => `a host of a ${role} that comes back with an older disk does not start on it: it joins again`,
+    (role) => `a ${role} whose host boots with an older disk rejoins instead of starting on stale data`,
     async (role) => {
       const [other, , old] = world.nodes as [TestNode, TestNode, TestNode];
       await world.makeLeader(role === 'leader' ? old : other);
@@ -168,8 +169,7 @@ export function tellDataRows(version: EtcdVersion, { swapped = false }: RowOptio
 
   row(
     'shortened',
-    (role) =>
-      `a host of a ${role} that comes back with one wrong bit in its WAL does not start on what is left`,
+    (role) => `a ${role} whose host boots with a bit flip in its WAL rejoins instead of truncating the log`,
     async (role) => {
       const [broken] = await cast(role);
       const oldId = await world.memberId(broken);
@@ -189,14 +189,14 @@ export function tellDataRows(version: EtcdVersion, { swapped = false }: RowOptio
 
   row(
     'replaced',
-    (role) => `a ${role} that is killed with an older copy in the place of its data joins again`,
+    (role) => `a ${role} rejoins after its data is replaced with an older copy and it is killed`,
     async (role) => {
       const [broken] = await cast(role);
       const oldId = await world.memberId(broken);
       const older = copyRunning(broken);
       await world.round(
         async () => {
-          // Its agent sees every second how far the log has come.
+          // The agent samples the WAL position once a second.
           await sleep(2_500);
           hang(broken);
           rollBack(broken, older);
@@ -209,7 +209,7 @@ export function tellDataRows(version: EtcdVersion, { swapped = false }: RowOptio
   );
 }
 
-/** A value of one member is changed in its store, and the alarm is raised: that member joins again, with what the others have. */
+/** Changes a value in one member's store and raises the CORRUPT alarm. The member must rejoin with its peers' data. */
 export async function replaceDifferent(
   world: HealingWorld,
   role: Role,
@@ -217,7 +217,7 @@ export async function replaceDifferent(
 ): Promise<void> {
   const oldId = await world.memberId(different);
   await askEtcd(world.cluster, other, (admin) => admin.put('watched', 'value-to-be-changed'));
-  await waitFor('the value in the store', async () => {
+  await waitFor('the value to be replicated', async () => {
     const revision = (await world.status(different))?.revision;
     return revision !== undefined && revision === (await world.status(other))?.revision;
   });
@@ -232,7 +232,12 @@ export async function replaceDifferent(
   world.expectRepaired(different, 'rejoinHashDiffers', oldId);
   await world.whole(30_000);
   await world.orTold(
-    waitFor('no alarm', async () => (await world.admin(other).alarms()).length === 0, alarmSeenMs, 100),
+    waitFor(
+      'the alarm to be cleared',
+      async () => (await world.admin(other).alarms()).length === 0,
+      alarmSeenMs,
+      100,
+    ),
   );
   const read = await askEtcd(world.cluster, different, (admin) => admin.get('watched'));
   expect(read).toEqual({ kind: 'found', value: 'value-to-be-changed' });
@@ -242,7 +247,10 @@ function otherRole(role: Role): Role {
   return role === 'leader' ? 'follower' : 'leader';
 }
 
-/** What a SIGKILL would lose of its store, its log would repair: etcd writes all of it out before it hands out a snapshot. */
+/**
+ * After a SIGKILL, WAL replay would overwrite changes to uncommitted keys. Saving a snapshot makes etcd commit its
+ * store.
+ */
 async function powerOffAfterCommit({ cluster }: HealingWorld, node: TestNode): Promise<void> {
   await etcdctl(cluster, node, ['snapshot', 'save', join(cluster.dir, `commit-${performance.now()}.db`)]);
   await powerOff(node);

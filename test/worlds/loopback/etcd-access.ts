@@ -1,4 +1,4 @@
-/** How a test speaks to the etcds of a cluster with the operator's credentials: over gRPC, and over etcd's JSON gateway. */
+/** Accesses a cluster's etcd members with the operator's credentials, over gRPC and the JSON gateway. */
 import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { connectEtcd, type EtcdAdmin } from '@etcd-agent/etcd';
@@ -19,14 +19,14 @@ export interface EtcdCredentials {
   readonly key: string;
 }
 
-/** From the files that `coordinator env` names. */
+/** Reads the files that `coordinator env` names. */
 export async function etcdCredentials(cluster: TestCluster): Promise<EtcdCredentials> {
   const variables = await cluster.etcdctlVariables();
   const text = (name: string) => readFileSync(variables[name]!, 'utf8');
   return { ca: text('ETCDCTL_CACERT'), cert: text('ETCDCTL_CERT'), key: text('ETCDCTL_KEY') };
 }
 
-/** etcdctl through one node, which must succeed; returns what it prints. */
+/** Runs etcdctl against one node and returns its stdout. Throws on failure. */
 export async function etcdctl(
   cluster: TestCluster,
   through: TestNode,
@@ -42,7 +42,7 @@ export async function etcdctl(
   return outcome.stdout;
 }
 
-/** Clients that watch keys, one of each node, and go on until their member ends. Returns when each has been told of a change. */
+/** Starts one watch per node, which runs until its member exits. Returns once every watch has received an event. */
 export async function watchKeys(
   cluster: TestCluster,
   nodes: readonly TestNode[],
@@ -53,7 +53,7 @@ export async function watchKeys(
       env: { ...variables, ETCDCTL_ENDPOINTS: node.clientURL },
     }),
   );
-  await waitFor('every watch to tell of a change', async () => {
+  await waitFor('every watch to receive an event', async () => {
     await etcdctl(cluster, nodes[0]!, ['put', 'watched', 'once more']);
     return watches.every((watch) => watch.stdout() !== '');
   });
@@ -61,12 +61,12 @@ export async function watchKeys(
 }
 
 /**
- * What etcd refuses for a while only: changes some seconds after another member has joined; and an entry with the peer URL
- * of one that was added in this same second and removed, which gets the id of that one.
+ * Temporary refusals. etcd rejects membership changes for a few seconds after a member joins. It also rejects a member
+ * whose peer URL was added and removed within the same second, because it would get the removed member's ID.
  */
 const refusedForNow = /unhealthy cluster|member not found/;
 
-/** `etcdctl member ...` by a patient person. */
+/** Runs `etcdctl member ...` and retries temporary refusals. */
 export async function changeMembers(
   cluster: TestCluster,
   through: TestNode,
@@ -91,7 +91,7 @@ export async function changeMembers(
   });
 }
 
-/** Asks one member one thing, and closes the connection. */
+/** Runs `ask` on a new connection to one member, then closes the connection. */
 export async function askEtcd<T>(
   cluster: TestCluster,
   node: TestNode,
@@ -106,7 +106,7 @@ export async function askEtcd<T>(
   }
 }
 
-/** Raises an alarm as etcd itself would, through its JSON gateway: etcdctl can only disarm. */
+/** Raises an alarm through the JSON gateway, because etcdctl can only disarm alarms. */
 export async function raiseAlarm(
   cluster: TestCluster,
   through: TestNode,
@@ -124,7 +124,7 @@ export async function raiseAlarm(
   if (status !== 200) throw new Error(`raising ${type} through ${through.name}: HTTP ${status}`);
 }
 
-/** Sets or deletes a key by the API of etcd 2, as flannel keeps one; answers the status code. */
+/** Sets or deletes a key through the v2 API, as flannel does. Returns the HTTP status code. */
 export function askV2(
   cluster: TestCluster,
   { clientURL }: Pick<TestNode, 'clientURL'>,
@@ -151,7 +151,7 @@ async function send(
       answer.on('end', () => resolve(answer.statusCode));
     });
     call.on('error', reject);
-    call.on('timeout', () => call.destroy(new Error(`${url} does not answer`)));
+    call.on('timeout', () => call.destroy(new Error(`${url} timed out`)));
     call.end(body);
   });
 }

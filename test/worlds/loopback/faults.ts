@@ -1,4 +1,4 @@
-/** What is done to a node of a loopback cluster, each as one function. What heals it is the agents' own. */
+/** Faults to inject into a node of a loopback cluster. Healing them is left to the agents. */
 import {
   closeSync,
   cpSync,
@@ -13,49 +13,49 @@ import {
 import { join } from 'node:path';
 import { kill, killAndWait, type TestNode } from '../../support/index.js';
 
-/** SIGSTOP for etcd: it holds its ports and answers nothing. The way back is its end. */
+/** Sends SIGSTOP to etcd, so that it holds its ports but does not respond until it is killed. */
 export function hang(node: TestNode): void {
   kill(node.etcdPid()!, 'SIGSTOP');
 }
 
-/** Everything in the data dir is deleted: while etcd runs, which goes on with open files, or just before it is killed. */
+/** Empties the data directory. etcd either keeps running on its open files or is killed immediately afterwards. */
 export async function wipe(node: TestNode, etcd: 'running' | 'killed'): Promise<void> {
   for (const name of readdirSync(node.dataDir)) takeAway(join(node.dataDir, name));
   if (etcd === 'killed') await node.killEtcd();
 }
 
-/** The data dir itself is gone. */
+/** Removes the data directory itself, and kills etcd. */
 export async function removeDataDir(node: TestNode): Promise<void> {
   takeAway(node.dataDir);
   await node.killEtcd();
 }
 
-// At one stroke: an etcd that is started while files are going would see some of them.
+// Rename first, or an etcd that starts during the deletion would see some of the files.
 function takeAway(path: string): void {
   const trash = `${path}.taken`;
   renameSync(path, trash);
   rmSync(trash, { recursive: true, force: true });
 }
 
-/** One byte in the middle of what the WAL holds is another, within a key that a client has written, and etcd is killed. */
+/** Flips one byte of a client's key in the middle of the WAL, and kills etcd. */
 export async function corruptWal(node: TestNode): Promise<void> {
   await underneath(node, () => flipInWal(node.dataDir, 'round-'));
 }
 
-/** One byte within such a text in the middle of a WAL that no etcd runs on is another. */
+/** Flips one byte in the middle occurrence of `text` in the WAL. etcd must not be running. */
 export function flipInWal(dataDir: string, text: string): void {
   const directory = join(dataDir, 'member', 'wal');
   const path = join(directory, readdirSync(directory).find((name) => name.endsWith('.wal'))!);
   const bytes = readFileSync(path);
   const found = offsetsOf(bytes, text);
-  if (found.length < 4) throw new Error(`${path} holds nothing that a client wrote`);
+  if (found.length < 4) throw new Error(`${path} contains too few client writes`);
   const at = found[found.length >> 1]!;
   overwrite(path, at, Buffer.of(bytes[at]! ^ 0xff));
 }
 
 /**
- * One bit in the middle of a WAL that no etcd runs on is another: a record claims to be shorter than it is. etcd up to 3.6 takes what it
- * cannot read then for a write that was cut off, and clears the log from there on.
+ * Clears one bit in the length of a record in the middle of the WAL. etcd must not be running. etcd 3.6 and earlier
+ * treat the unreadable record as a torn write, and discard the log from there on.
  */
 export function shortenRecord(dataDir: string): void {
   const directory = join(dataDir, 'member', 'wal');
@@ -74,22 +74,24 @@ export function shortenRecord(dataDir: string): void {
   overwrite(path, at, shorter);
 }
 
-/** Type and checksum of a record, and the length of its data. One that ends within them may be read, and has a wrong checksum then. */
+/**
+ * A record's type, checksum and data length. A record cut within these may still parse, and then fails its checksum.
+ */
 const recordHeadBytes = 12;
 
 function withoutHighestBit(length: number): number {
   return length ^ (1 << (31 - Math.clz32(length)));
 }
 
-/** Pages at the head of a database: two with its root, and what came first after them. */
+/** The first pages of the database: the two meta pages and the one after them. */
 const headBytes = 3 * 4_096;
 
-/** The database file is cut off after its head, and etcd is killed. */
+/** Truncates the database file after its first pages, and kills etcd. */
 export async function truncateDb(node: TestNode): Promise<void> {
   await underneath(node, () => truncateSync(join(node.dataDir, 'member', 'snap', 'db'), headBytes));
 }
 
-// Killed first, it would be started again while its files are being changed.
+// If etcd were killed first, the agent would restart it while its files are being changed.
 async function underneath(node: TestNode, change: () => void): Promise<void> {
   hang(node);
   change();
@@ -108,13 +110,13 @@ function overwrite(path: string, at: number, bytes: Buffer): void {
   closeSync(file);
 }
 
-/** The host goes: agent and etcd at once, as a power cut ends them. */
+/** Simulates a power failure by killing the agent and etcd. */
 export async function powerOff(node: TestNode): Promise<void> {
   await node.endAgent();
   await Promise.all(node.etcdPids().map(killAndWait));
 }
 
-/** A copy of the data dir of a host without power. */
+/** Copies the data directory of a powered-off host. */
 export function copyDisk(node: TestNode): string {
   const copy = join(node.dir, 'copy-of-data');
   rmSync(copy, { recursive: true, force: true });
@@ -122,7 +124,7 @@ export function copyDisk(node: TestNode): string {
   return copy;
 }
 
-/** The same of a running etcd, which stands still meanwhile. */
+/** Copies the data directory of a running etcd, which is suspended during the copy. */
 export function copyRunning(node: TestNode): string {
   const pid = node.etcdPid()!;
   kill(pid, 'SIGSTOP');
@@ -133,7 +135,7 @@ export function copyRunning(node: TestNode): string {
   }
 }
 
-/** The data dir of a host without power is as it was when it was copied. The directory itself stays. */
+/** Replaces the contents of a powered-off host's data directory with `copy`. The directory itself is kept. */
 export function rollBack(node: TestNode, copy: string): void {
   for (const name of readdirSync(node.dataDir)) {
     if (!name.startsWith('.quarantine-')) rmSync(join(node.dataDir, name), { recursive: true, force: true });
@@ -141,16 +143,16 @@ export function rollBack(node: TestNode, copy: string): void {
   cpSync(copy, node.dataDir, { recursive: true, preserveTimestamps: true });
 }
 
-/** What a backup of a whole host holds, agent and all; `/run` is in none. */
+/** The directories in a full host backup, including the agent's. Backups never include `/run`. */
 const backedUp = ['stateDir', 'dataDir', 'confDir'] as const;
 
-/** A backup of a host without power. */
+/** Backs up a powered-off host. */
 export function backUpHost(node: TestNode): void {
   for (const name of backedUp)
     cpSync(node[name], backupOf(node, name), { recursive: true, preserveTimestamps: true });
 }
 
-/** A host without power is put back as it was when it was backed up. */
+/** Restores a powered-off host from its backup. */
 export function restoreHost(node: TestNode): void {
   rmSync(node.runDir, { recursive: true, force: true });
   for (const name of backedUp) {
@@ -163,13 +165,13 @@ function backupOf(node: TestNode, name: string): string {
   return join(node.dir, 'backup', name);
 }
 
-/** etcd.conf, certificates and keys of etcd are deleted, and etcd ends. */
+/** Deletes etcd.conf and etcd's certificates and keys, and kills etcd. */
 export async function loseConf(node: TestNode): Promise<void> {
   rmSync(node.confDir, { recursive: true, force: true });
   await node.killEtcd();
 }
 
-/** Changes a value in the store of a member that does not run, behind the back of its log. Returns how often it was there. */
+/** Changes a value directly in a member's database file, bypassing the WAL. Returns the number of occurrences. */
 export function divergeStore(node: TestNode, value: string): number {
   const path = join(node.dataDir, 'member', 'snap', 'db');
   const bytes = readFileSync(path);

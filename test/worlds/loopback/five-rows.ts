@@ -1,6 +1,7 @@
 /**
- * Five members, two in trouble at once. Servers up to 3.5.29 add no member while a voter cannot be reached: two broken ones
- * are both removed first, and beside a silent one nothing is removed that could not be added again. Booted hosts tell the first.
+ * Two simultaneous failures in a five-member cluster. etcd 3.5.29 and earlier add no member while a voter is
+ * unreachable. Two broken members are therefore both removed first, and while a member is unresponsive, no member is
+ * removed that could not be added back. The host tests also cover the first case.
  */
 import { beforeAll, expect, test } from 'vitest';
 import { type EtcdVersion, sleep, type TestNode, waitFor } from '../../support/index.js';
@@ -8,7 +9,7 @@ import { eventLines, newestEvent, repairsOf } from './agent-record.js';
 import { hang, wipe } from './faults.js';
 import { HealingWorld } from './healing-world.js';
 
-/** On one cluster of five. */
+/** The tests share one five-member cluster. */
 export function tellFiveRows(version: EtcdVersion): void {
   let world: HealingWorld;
 
@@ -17,7 +18,7 @@ export function tellFiveRows(version: EtcdVersion): void {
     return () => world.close();
   });
 
-  test('two that are wiped at once, one of them leading, both join again', async () => {
+  test('the leader and a follower both rejoin after being wiped simultaneously', async () => {
     const [first, second] = world.nodes as [TestNode, TestNode];
     await world.makeLeader(second);
     const ids = await Promise.all([first, second].map((node) => world.memberId(node)));
@@ -32,7 +33,7 @@ export function tellFiveRows(version: EtcdVersion): void {
   });
 
   if (version === '3.5.30') {
-    test('two that are wiped one second apart both join again', async () => {
+    test('two members that are wiped one second apart both rejoin', async () => {
       const [first, second] = world.nodes as [TestNode, TestNode];
       await world.round(
         async () => {
@@ -45,7 +46,7 @@ export function tellFiveRows(version: EtcdVersion): void {
     });
   }
 
-  test('one wiped and one silent: the silent one stays a member, and all is healed when it answers', async () => {
+  test('a wiped member is repaired without removing another member that is temporarily unresponsive', async () => {
     const [broken, silent] = world.nodes as [TestNode, TestNode];
     const others = world.nodes.filter((node) => node !== broken && node !== silent);
     const oldId = await world.memberId(broken);
@@ -56,16 +57,21 @@ export function tellFiveRows(version: EtcdVersion): void {
       async () => {
         silent.pauseAgent();
         hang(silent);
-        // Peers notice by their own deadlines; what an observation saw before is not what is asked here.
+        // Let the peers' requests time out, so that no observation from before the hang is used.
         await sleep(3_000);
         await wipe(broken, 'killed');
         if (version === '3.5.30') {
           await world.orTold(
-            waitFor('the repair beside the silent one', () => repairsOf(broken).length > before, 60_000, 100),
+            waitFor(
+              'the repair while a member is unresponsive',
+              () => repairsOf(broken).length > before,
+              60_000,
+              100,
+            ),
           );
         } else {
-          // Not from its events: what it said a minute ago it does not write down again.
-          await waitFor('that it names the silent one', async () => {
+          // Use `explain`, because the agent does not repeat an event that it recorded in the last minute.
+          await waitFor('explain to name the unresponsive member', async () => {
             const { stdout } = await world.cluster.coordinator(['explain', broken.name]);
             return /forecast: .*coordinator --state \S+ member remove etcd1/.test(stdout);
           });

@@ -1,6 +1,6 @@
 /**
- * A bootstrapped cluster of real agents and real etcds, to break and to watch heal: whom a fault hits, how it must end, and
- * what must hold all the while. The faults themselves are in faults.ts.
+ * A bootstrapped cluster of real agents and etcd members for healing tests. It selects the nodes to break, waits for
+ * recovery and checks invariants throughout. The faults are in faults.ts.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ import { etcdCredentials, etcdctl } from './etcd-access.js';
 import { StreamClient } from './stream-client.js';
 import { Writer, type Written } from './writer.js';
 
-/** Short, so that a test does not wait; `hold: 0s` lets one node be repaired again and again. */
+/** Short delays keep the tests fast. `hold: 0s` allows repeated repairs of one node. */
 const impatient: Readonly<Record<string, string>> = {
   watch: '500ms',
   evidence: '500ms',
@@ -34,35 +34,38 @@ const impatient: Readonly<Record<string, string>> = {
   hold: '0s',
 };
 
-/** Between two looks at the member lists, and at whether all is whole: each takes CPU from what is looked at. */
+/** Polling intervals for the member lists and for cluster health. Each poll takes CPU from the cluster. */
 const watchMs = 200;
 const wholeMs = 250;
-/** A command that asks an agent nobody reaches takes seconds. */
+/** A command that queries an unreachable agent takes several seconds. */
 const explainedMsMax = 60_000;
 
 export interface WorldOptions {
   readonly version?: EtcdVersion;
   readonly nodes?: number;
-  /** Settings of the topology's `healing:` that differ from `impatient`. */
+  /** Overrides `fastHealing` in the topology's `healing:` section. */
   readonly healing?: Readonly<Record<string, string>>;
-  /** Changes nodes and topology before anything of the cluster is made. */
+  /** Modifies the nodes and the topology before the cluster is initialized. */
   readonly arrange?: (cluster: TestCluster) => void;
-  /** The cluster begins with so many of its nodes; the others have no agent yet. */
+  /** The number of nodes to bootstrap. The remaining nodes have no agent yet. */
   readonly begin?: number;
 }
 
 export interface RoundEnd {
-  /** Nodes whose member is replaced by it; without one, being whole is waited for, which is at once where nothing shows yet. */
+  /**
+   * Nodes whose repair the round waits for. Without any, it waits only for a healthy cluster, which returns immediately
+   * if the fault has had no visible effect yet.
+   */
   readonly repaired?: readonly TestNode[];
-  /** Timeout that ends a stuck test; not a claim about speed. */
+  /** Timeout for a stuck test, not a performance requirement. */
   readonly withinMs?: number;
-  /** The nodes that the cluster has in the end, where it gets or loses some. */
+  /** The nodes of the cluster after the round, if the round adds or removes any. */
   readonly of?: readonly TestNode[];
 }
 
 export interface Round {
   readonly written: Written;
-  /** What each node's agent has recorded since the fault, by node. */
+  /** The events that each agent has recorded since the fault, by node name. */
   readonly events: Readonly<Record<string, readonly string[]>>;
 }
 
@@ -97,17 +100,17 @@ export class HealingWorld {
     return this.cluster.nodes;
   }
 
-  /** A client of this node's etcd alone; it stays open. */
+  /** A persistent client that connects only to this node's etcd. */
   admin(node: TestNode): EtcdAdmin {
     return this.admins.get(node.name)!;
   }
 
-  /** What a member says of itself; undefined where it does not answer. */
+  /** The member's own status, or undefined if it does not respond. */
   async status(node: TestNode): Promise<MemberStatus | undefined> {
     return orSilent(this.admin(node).status());
   }
 
-  /** The node whose member leads now, waited for. */
+  /** Waits for a leader and returns its node. */
   leader(): Promise<TestNode> {
     return waitFor('a leader', async () => {
       for (const node of this.nodes) {
@@ -118,11 +121,11 @@ export class HealingWorld {
     });
   }
 
-  /** Hands the leadership to this node, where another has it. */
+  /** Transfers leadership to this node, unless it is already the leader. */
   async makeLeader(node: TestNode): Promise<void> {
     const id = await this.memberId(node);
     await this.orTold(
-      waitFor(`${node.name} to lead`, async () => {
+      waitFor(`${node.name} to become the leader`, async () => {
         const leader = await this.leader();
         if (leader === node) return true;
         await orSilent(this.admin(leader).moveLeader(id as never));
@@ -131,17 +134,16 @@ export class HealingWorld {
     );
   }
 
-  /** The others, by name. */
   async followers(): Promise<TestNode[]> {
     const leader = await this.leader();
     return this.nodes.filter((node) => node !== leader);
   }
 
   memberId(node: TestNode): Promise<string> {
-    return waitFor(`an answer of ${node.name}`, async () => (await this.status(node))?.memberId);
+    return waitFor(`a response from ${node.name}`, async () => (await this.status(node))?.memberId);
   }
 
-  /** A linearizable list from the first of these nodes that gives one. */
+  /** A linearizable member list from the first of these nodes that returns one. */
   async list(nodes = this.nodes): Promise<readonly Member[] | undefined> {
     for (const node of nodes) {
       const listed = await orSilent(this.admin(node).memberList({ linearizable: true }));
@@ -150,7 +152,10 @@ export class HealingWorld {
     return undefined;
   }
 
-  /** Why the cluster is not whole: every node one started voter, all healthy, nothing under way; undefined: it is. */
+  /**
+   * Returns undefined if every node is exactly one started, healthy voter with no repair in progress. Otherwise returns
+   * the reason.
+   */
   async unwhole(nodes = this.nodes): Promise<string | undefined> {
     const sights = await Promise.all(
       nodes.map(async (node) => ({
@@ -169,14 +174,15 @@ export class HealingWorld {
       if (own === undefined || own.peerURLs.join() !== node.peerURL)
         return `${node.name} runs as ${status.memberId}, which is not its entry: ${text}`;
       const journal = journalOf(node);
-      if (journal !== undefined) return `a repair of ${node.name} is under way: ${JSON.stringify(journal)}`;
-      if (existsSync(join(node.runDir, 'may-start-empty'))) return `${node.name} has a permit`;
+      if (journal !== undefined) return `a repair of ${node.name} is in progress: ${JSON.stringify(journal)}`;
+      if (existsSync(join(node.runDir, 'may-start-empty')))
+        return `${node.name} still has a first-start permit`;
     }
-    // It may serve a moment before its agent has written down which process it is.
+    // etcd can start serving just before its agent records the process.
     for (const node of nodes) {
       const [pids, recorded] = [node.etcdPids(), node.etcdPid()];
       if (pids.length !== 1 || pids[0] !== recorded)
-        return `${node.name} has the etcds ${pids}, on record is ${recorded}`;
+        return `${node.name} runs etcd PIDs ${pids}, but its agent recorded ${recorded}`;
     }
     return undefined;
   }
@@ -185,18 +191,18 @@ export class HealingWorld {
     const failure = await this.admin(node)
       .memberList({ linearizable: true })
       .then(
-        () => 'it does now',
+        () => 'a retry succeeded',
         (error: Error) => error.message,
       );
-    return `${failure}; etcd ${node.etcdPids().join()}, agent ${node.agentRuns ? 'runs' : 'does not run'}`;
+    return `${failure}; etcd ${node.etcdPids().join()}, agent ${node.agentRuns ? 'running' : 'not running'}`;
   }
 
-  /** Waits until the cluster is whole; says what it looked like last where it is not in time. */
+  /** On timeout, reports the last reason why the cluster was unhealthy. */
   async whole(timeoutMs: number, nodes = this.nodes): Promise<void> {
-    let why: string | undefined = 'not looked at yet';
+    let why: string | undefined = 'not checked yet';
     try {
       await waitFor(
-        'a whole cluster',
+        'a healthy cluster',
         async () => {
           why = await this.unwhole(nodes);
           return why === undefined;
@@ -209,7 +215,7 @@ export class HealingWorld {
     }
   }
 
-  /** Waits until this agent waits for that now: what it said a minute ago it does not write down again. */
+  /** Waits until `explain` prints `what`. Events are unsuitable: the agent does not repeat one from the last minute. */
   async explains(node: TestNode, what: string): Promise<void> {
     let last = '';
     const says = waitFor(
@@ -227,12 +233,12 @@ export class HealingWorld {
     );
   }
 
-  /** What every agent has recorded last. */
+  /** The latest events of every agent, for failure messages. */
   told(): string {
     return this.nodes.map((node) => `--- ${node.name}\n${eventLines(node).slice(-25).join('\n')}`).join('\n');
   }
 
-  /** Adds to a failure what every agent has recorded. */
+  /** Appends the agents' latest events to the error if `awaited` rejects. */
   async orTold<T>(awaited: Promise<T>): Promise<T> {
     try {
       return await awaited;
@@ -242,9 +248,9 @@ export class HealingWorld {
   }
 
   /**
-   * One round: a client writes, `fault` happens, and in time the cluster is whole again. All the while at most
-   * one entry may be in flight and no node may have two; afterwards every acknowledged write is read back, from the
-   * cluster and from each member's own store.
+   * Injects `fault` while a client writes, and waits until the cluster is healthy again. Throughout, at most one member
+   * may be unstarted or a learner, and no node may have two member entries. Afterwards, every acknowledged write is
+   * read back from the cluster and from each member's local store.
    */
   async round(fault: (writer: Writer) => Promise<void>, ends: RoundEnd = {}): Promise<Round> {
     const { repaired = [], withinMs = 60_000, of = this.nodes } = ends;
@@ -259,7 +265,7 @@ export class HealingWorld {
       for (const node of repaired)
         await this.orTold(
           waitFor(
-            `the end of a repair of ${node.name}`,
+            `the repair of ${node.name} to finish`,
             () => repairsOf(node).length > repairs.get(node)!,
             withinMs,
             100,
@@ -268,7 +274,7 @@ export class HealingWorld {
       await this.whole(withinMs, of);
       await writer.waitForWrites(2 * this.nodes.length + 1);
       const written = await writer.stop();
-      expect(watch.stop(), 'what was wrong with the member list meanwhile').toEqual([]);
+      expect(watch.stop(), 'member list violations during the round').toEqual([]);
       await this.expectKept(written, of);
       const events = Object.fromEntries(
         this.nodes.map((node) => [node.name, eventLines(node, marks.get(node))]),
@@ -307,23 +313,23 @@ export class HealingWorld {
     expect(losses, `the quorum was lost\n${this.told()}`).toEqual([]);
   }
 
-  /** Every acknowledged write is there: by linearizable reads, and in each of these members' own store. */
+  /** Asserts that every acknowledged write is present, both by linearizable reads and in each member's local store. */
   async expectKept({ acknowledged }: Written, nodes = this.nodes): Promise<void> {
     const prefix = acknowledged[0]?.split('/')[0];
-    expect(prefix, 'some write was acknowledged').toBeDefined();
+    expect(prefix, 'at least one acknowledged write').toBeDefined();
     const args = ['get', `${prefix}/`, '--prefix', '--keys-only'];
     for (const node of nodes) {
-      // The linearizable read first: it makes the member wait until it has applied all that was acknowledged.
+      // The linearizable read comes first, because it makes the member apply all acknowledged writes.
       for (const consistency of ['l', 's']) {
         const listed = await etcdctl(this.cluster, node, [...args, `--consistency=${consistency}`]);
         const there = new Set(listed.split('\n'));
         const lost = acknowledged.filter((key) => !there.has(key));
-        expect(lost, `acknowledged writes that ${node.name} does not have (${consistency})`).toEqual([]);
+        expect(lost, `acknowledged writes missing on ${node.name} (${consistency})`).toEqual([]);
       }
     }
   }
 
-  /** The last repair of this node: of `oldId` by `rule`, and what was moved aside is still there. */
+  /** Asserts that the node's last repair replaced `oldId` under `rule`, and that its quarantined data still exists. */
   expectRepaired(node: TestNode, rule: string | RegExp, oldId: string): void {
     const last = repairsOf(node).at(-1);
     const told = `repairs of ${node.name}: ${JSON.stringify(repairsOf(node))}\n${this.told()}`;
@@ -333,7 +339,7 @@ export class HealingWorld {
     expect(quarantinesOn(node)).toEqual(expect.arrayContaining([...last!.quarantines]));
   }
 
-  /** Where the last repair of this node moved its data to. */
+  /** The directories to which the node's last repair moved its data. */
   quarantinesOfLastRepair(node: TestNode): readonly string[] {
     return repairsOf(node).at(-1)?.quarantines ?? [];
   }
@@ -344,7 +350,7 @@ export class HealingWorld {
   }
 }
 
-/** Looks at every member's own list all the time; `stop` returns what was never to be seen. */
+/** Continuously polls each member's local member list. `stop` returns the invariant violations. */
 function watchMembers(world: HealingWorld): { stop(): readonly string[] } {
   const wrong = new Set<string>();
   let stopped = false;
@@ -371,7 +377,7 @@ function problemsOf(list: readonly Member[]): string[] {
   const urls = list.flatMap(({ peerURLs }) => peerURLs);
   return [
     ...(flying.length > 1 ? [`${flying.length} entries in flight: ${JSON.stringify(flying)}`] : []),
-    ...(new Set(urls).size < urls.length ? [`two entries of one node: ${JSON.stringify(list)}`] : []),
+    ...(new Set(urls).size < urls.length ? [`two member entries for one node: ${JSON.stringify(list)}`] : []),
   ];
 }
 

@@ -1,6 +1,6 @@
 /**
- * A repair whose agent, etcd or both are killed at any step goes on from there. The coordinator is not needed: nothing of it
- * runs while the cluster heals. `ETCD_AGENT_TEST_SEEDS=3,4,5 npm run test:all -- heal-interrupted` strikes at other random moments.
+ * A repair resumes after its agent, etcd or both are killed at any step. The coordinator does not run while the cluster
+ * heals. `ETCD_AGENT_TEST_SEEDS=3,4,5 npm run test:all -- heal-interrupted` injects the faults at other random times.
  */
 import { beforeAll, expect, test } from 'vitest';
 import { type EtcdVersion, seeded } from '../../support/index.js';
@@ -10,7 +10,7 @@ import { strikeAtEveryStage, strikeAtRandom, type Victim } from './strikes.js';
 
 const everyVictim: readonly Victim[] = ['agent and etcd', 'agent', 'etcd'];
 
-/** These kinds of kill, in order, on one cluster of three. The simulation has each at every step. */
+/** The tests run in order on one three-member cluster. The simulation covers each kind of kill at every step. */
 export function tellInterruptedRows(version: EtcdVersion): void {
   let world: HealingWorld;
 
@@ -20,7 +20,7 @@ export function tellInterruptedRows(version: EtcdVersion): void {
   });
 
   test.each(everyVictim)(
-    'a leader without data, %s killed at every stage of its repair: one entry, one etcd, nothing lost',
+    'a wiped leader rejoins without losing writes, with its %s killed at every repair stage',
     async (victim) => {
       const leader = world.nodes[1]!;
       await world.makeLeader(leader);
@@ -34,24 +34,27 @@ export function tellInterruptedRows(version: EtcdVersion): void {
         { repaired: [leader], withinMs: 90_000 },
       );
       world.expectRepaired(leader, /^rejoin/, oldId);
-      // An agent that lives goes on while its etcd is being killed: some stages are over before they are seen.
+      // The agent keeps working while only its etcd is killed, so some stages finish before the test observes them.
       const stages = victim === 'etcd' ? ['joining'] : ['begun', 'removing', 'added', 'joining'];
-      expect(at, 'stages at which it was killed').toEqual(expect.arrayContaining(stages));
+      expect(at, 'stages at which a fault was injected').toEqual(expect.arrayContaining(stages));
     },
   );
 
   const seeds = (process.env.ETCD_AGENT_TEST_SEEDS ?? '1').split(',').map(Number);
-  test.each(seeds)('killed at random moments (seed %i): one entry, one etcd, nothing lost', async (seed) => {
-    const node = world.nodes[0]!;
-    const oldId = await world.memberId(node);
-    await world.round(
-      async () => {
-        await wipe(node, 'killed');
-        const { at } = await strikeAtRandom(node, seeded(seed), { times: 5, withinMs: 400 });
-        expect(at, 'what was killed, and at which stage').not.toEqual([]);
-      },
-      { repaired: [node], withinMs: 90_000 },
-    );
-    world.expectRepaired(node, /^rejoin/, oldId);
-  });
+  test.each(seeds)(
+    'a wiped member rejoins without losing writes despite random kills during its repair (seed %i)',
+    async (seed) => {
+      const node = world.nodes[0]!;
+      const oldId = await world.memberId(node);
+      await world.round(
+        async () => {
+          await wipe(node, 'killed');
+          const { at } = await strikeAtRandom(node, seeded(seed), { times: 5, withinMs: 400 });
+          expect(at, 'injected faults').not.toEqual([]);
+        },
+        { repaired: [node], withinMs: 90_000 },
+      );
+      world.expectRepaired(node, /^rejoin/, oldId);
+    },
+  );
 }

@@ -1,22 +1,25 @@
-/** Clients of etcd that make a new connection for each question: what is wrong with a certificate shows there, and nowhere else. */
+/**
+ * etcd clients that open a new connection for each request, because certificate problems appear only in a TLS
+ * handshake.
+ */
 import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import type { TestCluster } from '../../support/index.js';
 
 export interface Knocked {
   readonly answered: number;
-  /** What was said by those that failed. */
+  /** The error messages of the failed requests. */
   readonly failures: readonly string[];
 }
 
-/** `count` of them at once; ends with the function that it returns, after at least `requestsMin` requests. */
+/** Starts `count` concurrent clients. The returned function stops them after at least `requestsMin` requests. */
 export async function knock(
   cluster: TestCluster,
   count: number,
   requestsMin = 0,
 ): Promise<() => Promise<Knocked>> {
   const variables = await cluster.etcdctlVariables();
-  // As applications do that look at their files at every connection.
+  // Reread the files for every connection, as some applications do.
   const read = (name: string) => readFileSync(variables[name]!);
   const failures: string[] = [];
   let answered = 0;
@@ -50,7 +53,7 @@ function ask(url: string, files: Readonly<Record<'ca' | 'cert' | 'key', Buffer>>
       );
     });
     call.on('error', reject);
-    call.on('timeout', () => call.destroy(new Error('no answer')));
+    call.on('timeout', () => call.destroy(new Error('request timed out')));
     call.end();
   });
 }

@@ -1,6 +1,6 @@
 /**
- * The main job on one version of etcd, looked at with that version's own etcdctl: from a topology to a healthy cluster, what
- * the nodes are left with, and what status says while the members go one by one.
+ * Bootstraps a cluster of one etcd version and verifies it with that version's etcdctl. Also checks the resulting files
+ * on each node, and the output of `status` as members fail one by one.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -32,19 +32,19 @@ export function tellMainJob(version: EtcdVersion): void {
     return () => cluster.close();
   });
 
-  test('one command ends with exit code 0 and three healthy members', () => {
+  test('bootstrap exits 0 and reports three healthy members', () => {
     expect(bootstrapped.code, describeOutcome(bootstrapped)).toBe(0);
     expect(bootstrapped.stdout.match(/is healthy: successfully committed proposal/g)).toHaveLength(3);
   });
 
-  test('etcdctl with the printed environment sees the members and ids that were recorded beforehand', async () => {
+  test('etcdctl member list shows the members and IDs in the cluster record', async () => {
     const outcome = await cluster.etcdctl(['member', 'list']);
     expect(outcome.code, describeOutcome(outcome)).toBe(0);
     const listed = outcome.stdout
       .trim()
       .split('\n')
       .map((line) => line.split(', ').slice(0, 5))
-      // etcdctl prints an id without its leading zeros; ids are 16 digits everywhere else.
+      // etcdctl omits the leading zeros of an ID. Everywhere else, IDs have 16 digits.
       .map(([id, ...rest]) => [id!.padStart(16, '0'), ...rest].join(' '))
       .sort();
     const expected = cluster.record()!.members.map(({ memberId, name, peerURLs }) => {
@@ -54,17 +54,17 @@ export function tellMainJob(version: EtcdVersion): void {
     expect(cluster.record()!.completedAt).toBeDefined();
   });
 
-  test('the exports of env, given to a shell, are all that etcdctl needs; it complains of none', async () => {
+  test('evaluating the output of env in a shell lets etcdctl write and read without warnings', async () => {
     const { etcdctl } = etcdBinaries(version);
     const coordinator = [process.execPath, programs.coordinator, '--state', cluster.stateDir].join(' ');
     const words = `eval "$(${coordinator} env)"; etcdctl put greeting hello; etcdctl get greeting --print-value-only`;
-    // What somebody once needed for an old etcd is still set.
+    // Simulate an ETCDCTL_API setting left over from an old etcd.
     const env = { PATH: `${dirname(etcdctl)}:${process.env.PATH}`, ETCDCTL_API: '2', ...patientEtcdctl };
     const outcome = await runProgram('/bin/sh', ['-ec', words], { env });
     expect(outcome, describeOutcome(outcome)).toMatchObject({ code: 0, stdout: 'OK\nhello\n', stderr: '' });
   });
 
-  test('health prints what etcdctl endpoint health prints, but for the times', async () => {
+  test('health prints the same lines as etcdctl endpoint health, apart from durations', async () => {
     const [ours, theirs] = await Promise.all([
       cluster.must(['health']),
       cluster.etcdctl(['endpoint', 'health']),
@@ -80,7 +80,7 @@ export function tellMainJob(version: EtcdVersion): void {
     expect(lines(ours.stdout)).toEqual(lines(theirs.stdout + theirs.stderr));
   });
 
-  test('every node is left with etcd.conf on existing, no permit, and its own member in its own data dir', () => {
+  test('every node has cluster state existing, no first-start permit and one etcd on its data directory', () => {
     for (const node of cluster.nodes) {
       expect(node.confValue('ETCD_INITIAL_CLUSTER_STATE')).toBe('existing');
       expect(node.confValue('ETCD_NAME')).toBe(node.name);
@@ -90,14 +90,14 @@ export function tellMainJob(version: EtcdVersion): void {
     }
   });
 
-  test('no private key of a node or of a CA is anywhere but where it was made', () => {
+  test('no private key appears in the agent logs, the bootstrap output or the audit log', () => {
     const log = cluster.nodes.map((node) => node.agentLog()).join('');
     expect(log + bootstrapped.stdout + bootstrapped.stderr).not.toContain('PRIVATE KEY');
     const audit = readFileSync(join(cluster.stateDir, 'audit.jsonl'), 'utf8');
     expect(audit).not.toContain('PRIVATE KEY');
   });
 
-  test('status as JSON has everything that a script was promised', async () => {
+  test('status -o json reports the cluster, quorum, members, agents and certificates', async () => {
     const { stdout } = await cluster.must(['status', '-o', 'json']);
     const status = JSON.parse(stdout) as Record<string, unknown>;
     const record = cluster.record()!;
@@ -147,7 +147,7 @@ export function tellMainJob(version: EtcdVersion): void {
     for (const { notAfter } of certificates) expect(Date.parse(notAfter)).toBeGreaterThan(Date.now());
   });
 
-  test('etcd looks for revoked certificates at every connection; another list than its own the agent replaces', async () => {
+  test('etcd enforces a new revocation list without a restart, and the agent restores its own list', async () => {
     const [node] = cluster.nodes;
     const inState = (...path: string[]) => readFileSync(join(cluster.stateDir, ...path), 'utf8');
     const authority = {
@@ -166,18 +166,18 @@ export function tellMainJob(version: EtcdVersion): void {
     } finally {
       node!.resumeAgent();
     }
-    await waitFor('the list of the agent', async () => (await read()).code === 0, 60_000);
+    await waitFor('the agent to restore its revocation list', async () => (await read()).code === 0, 60_000);
   });
 
-  test('bootstrap again finds nothing to do: exit code 0, the same processes, the same generation', async () => {
+  test('a second bootstrap exits 0 and changes no process, cluster record or etcd.conf', async () => {
     const before = { pids: cluster.etcdPids(), record: cluster.record(), conf: confs(cluster) };
     const again = await cluster.bootstrap();
     expect(again.code, describeOutcome(again)).toBe(0);
     expect({ pids: cluster.etcdPids(), record: cluster.record(), conf: confs(cluster) }).toEqual(before);
   });
 
-  // Last: it takes the cluster apart.
-  test('status and health end with 0, 3, 4 and 5 as agents and members go', async () => {
+  // This test must run last, because it destroys the cluster.
+  test('status and health exit with 0, 3, 4 and 5 as agents and members are killed', async () => {
     const [first, second, third] = cluster.nodes;
     await ends({ status: 0, health: 0 });
     await first!.endAgent();
@@ -192,7 +192,7 @@ export function tellMainJob(version: EtcdVersion): void {
     await ends({ status: 5, health: 5 });
   });
 
-  /** Where the member that went was the leader, there is none until the election is over: not the first answer counts. */
+  /** Retries, because killing the leader leaves the cluster without one until the election finishes. */
   async function ends(expected: { status: number; health: number }): Promise<void> {
     const outcomes = async () => {
       const [status, health] = await Promise.all([

@@ -1,6 +1,6 @@
 /**
- * A healing world whose nodes reach each other through proxies, so that any of them can be cut off. The ports that everybody
- * knows belong to the proxies; the agents listen elsewhere by their configuration, and etcd by a wrapper around its binary.
+ * A healing world whose nodes communicate through proxies, so that any node can be partitioned. The proxies own the
+ * advertised ports. The agents are configured to listen on other ports, and a wrapper script does the same for etcd.
  */
 import { readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,13 +22,13 @@ export class Partitions {
     return partitions;
   }
 
-  /** Nothing that these nodes send arrives at those. */
+  /** Blocks traffic in one direction, from the nodes in `from` to the nodes in `to`. */
   cut(from: readonly TestNode[], to: readonly TestNode[]): void {
     for (const sender of from) for (const receiver of to) this.cuts.add(`${sender.name} ${receiver.name}`);
     this.refresh();
   }
 
-  /** These nodes and all others hear nothing of each other. */
+  /** Blocks traffic in both directions between these nodes and all others. */
   isolate(...nodes: readonly TestNode[]): void {
     const others = this.world.nodes.filter((node) => !nodes.includes(node));
     this.cut(nodes, others);
@@ -79,7 +79,7 @@ export class Partitions {
     await this.world.whole(60_000);
   }
 
-  /** The node whose agent or etcd has the socket; everything else is this test. */
+  /** Returns the node whose agent or etcd owns the socket. Any other connection comes from the test itself. */
   private async whoDialled(port: number, listenPort: number): Promise<string> {
     for (let tries = 0; tries < 3; tries += 1) {
       const inode = inodeOf(port, listenPort);
@@ -87,7 +87,7 @@ export class Partitions {
         const pids = [...(node.agentRuns ? [node.agentPid] : []), node.etcdPid() ?? []].flat();
         if (pids.some((pid) => hasSocket(pid, inode!))) return node.name;
       }
-      // An etcd that has just been started may not be on record yet.
+      // The agent may not have recorded a newly started etcd yet.
       await sleep(20);
     }
     return 'outside';

@@ -1,7 +1,7 @@
 /**
- * etcd ends, hangs, loses its configuration, or is complained about, and its data is fine: it goes on as the member it is; one
- * whose store differs does not. And what must not be touched is not: data of another cluster, a disk that nobody knows.
- * Written once, run on each version of etcd.
+ * If etcd exits, hangs, loses its configuration or raises an alarm while its data is intact, it keeps its member ID. A
+ * member whose store has diverged is replaced. Another cluster's data and an unknown disk are left untouched. These
+ * tests run on each etcd version.
  */
 import { existsSync, mkdirSync, renameSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -24,7 +24,7 @@ import { askEtcd, changeMembers, etcdctl, raiseAlarm } from './etcd-access.js';
 import { divergeStore, hang, loseConf, powerOff, wipe } from './faults.js';
 import { HealingWorld, type Round, type RoundEnd } from './healing-world.js';
 
-/** These rows, in order, on one cluster of three. */
+/** The tests run in order on one three-member cluster. */
 export function tellProcessRows(version: EtcdVersion): void {
   let world: HealingWorld;
 
@@ -33,7 +33,7 @@ export function tellProcessRows(version: EtcdVersion): void {
     return () => world.close();
   });
 
-  test('a killed follower and a killed leader are started again as the members they are', async () => {
+  test('a killed follower and a killed leader are restarted with the same member IDs', async () => {
     const [follower, leader] = world.nodes;
     await world.makeLeader(leader!);
     await untouched(async () => {
@@ -41,14 +41,14 @@ export function tellProcessRows(version: EtcdVersion): void {
     });
   });
 
-  test('all etcds and agents killed at once: with the agents back, the cluster is back', async () => {
+  test('after all agents and members are killed, starting the agents recovers the cluster', async () => {
     await untouched(async () => {
       await Promise.all(world.nodes.map(powerOff));
       await Promise.all(world.nodes.map((node) => node.startAgent()));
     });
   });
 
-  test('a hanging leader is restarted, and so is a hanging follower', async () => {
+  test('a hung leader and a hung follower are each restarted', async () => {
     const [follower, leader] = world.nodes;
     await world.makeLeader(leader!);
     for (const node of [leader!, follower!]) {
@@ -57,16 +57,16 @@ export function tellProcessRows(version: EtcdVersion): void {
     }
   });
 
-  // Older ones keep five thousand entries for whoever joins.
+  // Older versions retain 5,000 log entries for a joining member, so they would send no snapshot here.
   if (/^3\.[67]\./.test(version)) {
-    test('a wiped member that gets the data in one piece serves without waiting to hear of its own name', async () => {
+    test('a wiped member that catches up from a raft snapshot rejoins without a publish timeout', async () => {
       const [node, other] = world.nodes as [TestNode, TestNode, TestNode];
       const id = await world.memberId(node);
       await askEtcd(world.cluster, other, async (admin) => {
         for (let round = 0; round < 30; round += 1)
           await Promise.all(Array.from({ length: 50 }, (_, key) => admin.put(`filler${key}`, `${round}`)));
       });
-      // Nobody writes: the leader sends its database when it has the name of the new member to add.
+      // No client writes, so the leader sends its snapshot when it has the new member's name to replicate.
       const repairs = repairsOf(node).length;
       await wipe(node, 'killed');
       await world.orTold(waitFor('the repair', () => repairsOf(node).length > repairs, 60_000, 100));
@@ -78,7 +78,7 @@ export function tellProcessRows(version: EtcdVersion): void {
     });
   }
 
-  test('a lost /etc/etcd is written again as it was', async () => {
+  test('a deleted etcd configuration directory is restored with identical files', async () => {
     const node = world.nodes[0]!;
     const names = ['etcd.conf', 'etcd.pem', 'etcd-key.pem', 'etcd-root-ca.pem', 'peer.pem', 'peer-key.pem'];
     const read = () => names.map((name) => node.read('etc', name));
@@ -88,7 +88,7 @@ export function tellProcessRows(version: EtcdVersion): void {
     expect(events[node.name]!.join('\n')).toContain('done restoreFiles');
   });
 
-  test('an entry that nobody starts is removed after a while, learner or voter', async () => {
+  test('a learner or voter that is added but never started is removed by a single agent', async () => {
     const [port] = await freePorts(1);
     for (const more of version === '3.3.25' ? [[]] : [['--learner'], []]) {
       const { events } = await untouched(async () => {
@@ -101,15 +101,15 @@ export function tellProcessRows(version: EtcdVersion): void {
     }
   });
 
-  test('a member is not replaced for NOSPACE; wiped while the alarm is active, it joins again, and the alarm stays', async () => {
+  test('NOSPACE triggers no repair, and a member wiped during the alarm rejoins without clearing it', async () => {
     const [node, other] = world.nodes;
     const id = await world.memberId(node!);
     const mark = newestEvent(other!);
     const repairs = repairsOf(node!).length;
     await raiseAlarm(world.cluster, other!, 'NOSPACE', id);
-    // A server older than 3.4 does not tell of its alarms: agents ask it once a minute.
+    // Before etcd 3.4, the member status omits alarms, so agents poll for them once a minute.
     await waitFor(
-      'the report',
+      'the waiting event',
       () => eventLines(other!, mark).some((line) => /^waiting noSpace .*NOSPACE/.test(line)),
       90_000,
     );
@@ -121,20 +121,20 @@ export function tellProcessRows(version: EtcdVersion): void {
     await etcdctl(world.cluster, other!, ['alarm', 'disarm']);
   });
 
-  // heal-data runs on 3.3.25, where this one takes minutes.
+  // This test takes minutes on 3.3.25, which heal-data covers.
   if (version !== '3.3.25') {
-    test('a member whose store differs joins again, and the alarm goes', async () => {
+    test('a member with a diverged store rejoins, and the CORRUPT alarm is cleared', async () => {
       const [different, other] = world.nodes as [TestNode, TestNode, TestNode];
       await world.makeLeader(other);
       await replaceDifferent(world, 'follower', [different, other]);
     });
   }
 
-  test('while access control does not know the agents, a wiped member waits and its entry stays; with the role it joins again', async () => {
+  test('if authentication denies the agents access, a wiped member rejoins only after they get a role', async () => {
     const [node, other] = world.nodes as [TestNode, TestNode, TestNode];
     const ask = (...args: string[]) => etcdctl(world.cluster, other, args);
     const id = await world.memberId(node);
-    // As an older coordinator has left them: without certificates of their own.
+    // Simulate agents set up by an older coordinator, which have no client certificates of their own.
     for (const { stateDir } of world.nodes) rmSync(join(stateDir, 'certificates', 'etcd-client.pem'));
     for (const args of ['user add root:x', 'role add root', 'user grant-role root root', 'auth enable'])
       await ask(...args.split(' '));
@@ -142,9 +142,9 @@ export function tellProcessRows(version: EtcdVersion): void {
     try {
       const said = (rule: string) => () =>
         eventLines(node, mark).some((line) => line.startsWith(`waiting ${rule} `));
-      await world.orTold(waitFor('the report', said('accessDenied')));
+      await world.orTold(waitFor('the accessDenied event', said('accessDenied')));
       await wipe(node, 'killed');
-      await world.orTold(waitFor('the refusal', said('rejoinDataGone')));
+      await world.orTold(waitFor('the repair to be reported as waiting', said('rejoinDataGone')));
       await sleep(2_000);
       const told = eventLines(node, mark);
       expect(told.filter((line) => /^(decided|done|failed) /.test(line))).toEqual([]);
@@ -161,12 +161,12 @@ export function tellProcessRows(version: EtcdVersion): void {
     }
   });
 
-  test('a member whose store differs silently keeps no good one from starting, is found, and joins again', async () => {
+  test('a member whose store silently diverges is detected and rejoins, and healthy members can restart', async () => {
     const [different, ...good] = world.nodes as [TestNode, TestNode, TestNode];
     const oldId = await world.memberId(different);
     const value = 'a-value-of-which-a-byte-will-be-another';
     await askEtcd(world.cluster, good[0]!, (admin) => admin.put('silently', value));
-    // Beneath a running etcd, as a disk or its memory would do it.
+    // Corrupt the store while etcd runs, as a faulty disk or memory would.
     await waitFor('the value in the store', () => divergeStore(different, value) > 0);
     for (const node of good) {
       await node.killEtcd();
@@ -181,7 +181,7 @@ export function tellProcessRows(version: EtcdVersion): void {
     expect(read).toEqual({ kind: 'found', value });
   }, 300_000);
 
-  test("another cluster's data is neither started nor moved; given its own back, the member goes on", async () => {
+  test("another cluster's data is neither started nor moved, and the member resumes with its own data", async () => {
     const node = world.nodes[0]!;
     const own = join(node.dir, 'own-data');
     await untouched(async () => {
@@ -191,7 +191,9 @@ export function tellProcessRows(version: EtcdVersion): void {
       const mark = newestEvent(node);
       await node.startAgent();
       await world.orTold(
-        waitFor('the report', () => eventLines(node, mark).some((line) => /^waiting foreignData/.test(line))),
+        waitFor('the waiting event', () =>
+          eventLines(node, mark).some((line) => /^waiting foreignData/.test(line)),
+        ),
       );
       await new Promise((resolve) => setTimeout(resolve, 3_000));
       expect(eventLines(node, mark).filter((line) => /^(decided|done) /.test(line))).toEqual([]);
@@ -202,7 +204,7 @@ export function tellProcessRows(version: EtcdVersion): void {
     });
   });
 
-  test('a new empty disk is used only after an operator accepts it; status and explain report when it is nearly full', async (context) => {
+  test('a new empty disk is used only after accept-disk, and status and explain report low space on it', async (context) => {
     const node = world.nodes[0]!;
     const [, other] = world.nodes;
     const oldId = await world.memberId(node);
@@ -212,7 +214,9 @@ export function tellProcessRows(version: EtcdVersion): void {
     try {
       await node.startAgent();
       await world.orTold(
-        waitFor('the report', () => eventLines(node, mark).some((line) => /^waiting newDisk/.test(line))),
+        waitFor('the waiting event', () =>
+          eventLines(node, mark).some((line) => /^waiting newDisk/.test(line)),
+        ),
       );
       await new Promise((resolve) => setTimeout(resolve, 3_000));
       expect(eventLines(node, mark).filter((line) => /^(decided|done) /.test(line))).toEqual([]);
@@ -222,7 +226,7 @@ export function tellProcessRows(version: EtcdVersion): void {
       world.expectRepaired(node, 'rejoinDataGone', oldId);
       await reportsLowSpaceAndCrashes(node, disk);
     } finally {
-      // The member that lived there is gone with it; this is the file's last test.
+      // Unmounting destroys this member's data, so this test must run last.
       await powerOff(node);
       disk.unmount();
     }
@@ -254,7 +258,7 @@ export function tellProcessRows(version: EtcdVersion): void {
     await status(0);
   }
 
-  /** A round after which every member is the one that it was, and nothing was replaced. */
+  /** Runs a round and asserts that no member ID changed and no repair ran. */
   async function untouched(fault: () => Promise<void>, ends: RoundEnd = {}): Promise<Round> {
     const ids = async () => Promise.all(world.nodes.map((node) => world.memberId(node)));
     const repairs = () => world.nodes.map((node) => repairsOf(node).length);
@@ -265,7 +269,7 @@ export function tellProcessRows(version: EtcdVersion): void {
   }
 }
 
-/** A data dir of a cluster of one, made by a real etcd that is not under any agent. */
+/** Creates the data directory of a single-member cluster with a real etcd that no agent manages. */
 async function makeForeign(world: HealingWorld, node: TestNode): Promise<void> {
   mkdirSync(node.dataDir, { mode: 0o700 });
   const [client, peer] = await freePorts(2);
@@ -277,8 +281,8 @@ async function makeForeign(world: HealingWorld, node: TestNode): Promise<void> {
     ...['--advertise-client-urls', `http://127.0.0.1:${client}`],
   ];
   const stranger = startProgram(world.cluster.binaries.etcd, args);
-  // Its log is the last that it makes, and what shows whose data it is.
+  // etcd creates the WAL last, and the WAL identifies the cluster and member.
   const wal = join(node.dataDir, 'member', 'wal');
-  await waitFor('its log', () => namesIn(wal).some((name) => name.endsWith('.wal')), 60_000);
+  await waitFor('etcd to create its WAL', () => namesIn(wal).some((name) => name.endsWith('.wal')), 60_000);
   await killAndWait(stranger.pid);
 }

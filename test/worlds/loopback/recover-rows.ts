@@ -1,4 +1,4 @@
-/** Lost quorum, as an operator meets it: what `coordinator recover` says and does where a majority is killed, wiped, or away. */
+/** Tests the output and effects of `coordinator recover` after a majority is killed, wiped or unreachable. */
 import { beforeAll, expect, test } from 'vitest';
 import { describeOutcome, type EtcdVersion, type Outcome, waitFor } from '../../support/index.js';
 import { etcdctl } from './etcd-access.js';
@@ -7,7 +7,7 @@ import { HealingWorld } from './healing-world.js';
 import { restorePhases } from './restore-rows.js';
 import { Writer, type Written } from './writer.js';
 
-/** The parts of `recover -o json` that are looked at. */
+/** The fields of `recover -o json` that the tests read. */
 interface RecoverView {
   readonly outcome: string;
   readonly survivors: readonly { readonly node: string; readonly etcd: string; readonly committed: string }[];
@@ -16,16 +16,16 @@ interface RecoverView {
   readonly losses?: { readonly kept: { readonly before?: string } };
 }
 
-/** What the coordinator says when it begins each part of a recovery that comes before the restore. */
+/** The progress lines of the recovery phases that precede the restore. */
 const beforeHold = ['Save a snapshot of ', 'Send the snapshot to '];
 
-/** A repair of a node that was given up, which comes back after all. */
+/** Timeout for the repair of a node that returns after `--give-up`. */
 const rejoinMsMax = 60_000;
 
-/** Five etcds with their agents, two kills and a resumption, on two cores that do other things as well. */
+/** Allows for five members with their agents, two kills and a resume, on two busy cores. */
 const wipedMsMax = 300_000;
 
-/** All rows, or only that of a majority wiped, which is told of each version and size. */
+/** `wiped` selects only the wiped-majority test, which runs for each etcd version and cluster size. */
 export function tellRecoverRows(version: EtcdVersion, count: number, rows: 'all' | 'wiped'): void {
   let world: HealingWorld;
   const majority = Math.floor(count / 2) + 1;
@@ -33,7 +33,8 @@ export function tellRecoverRows(version: EtcdVersion, count: number, rows: 'all'
     world.cluster.coordinator(['recover', ...more], { timeoutMs: 120_000 });
   const confirmed = ['--yes', '--confirm', 'test'];
   const view = ({ stdout }: Outcome) => JSON.parse(stdout) as RecoverView;
-  const noQuorum = () => waitFor('no quorum', async () => (await world.list()) === undefined, 30_000);
+  const noQuorum = () =>
+    waitFor('the loss of quorum', async () => (await world.list()) === undefined, 30_000);
 
   beforeAll(async () => {
     world = await HealingWorld.start({ version, nodes: count });
@@ -41,19 +42,19 @@ export function tellRecoverRows(version: EtcdVersion, count: number, rows: 'all'
   });
 
   test(
-    'a majority wiped under a client that writes: one survivor goes on, and what is lost is no more than was said',
+    'after a majority is wiped, an interrupted recover resumes and loses no more writes than reported',
     async () => {
       const writer = await Writer.start(world.cluster, 'last/');
       await waitFor('writes', () => writer.count > 50, 60_000);
       const former = world.cluster.record()!.clusterId;
       const [lost, survivors] = [world.nodes.slice(0, majority), world.nodes.slice(majority)];
-      // Their agents have written down a read that went through them, to be known after a power cut.
+      // Wait until the survivors' agents have persisted a served read, so that it is known after a power failure.
       await waitFor(
-        'remembered reads',
+        'the agents to record a served read',
         () => survivors.every((node) => node.read('agent', 'positions.json')?.includes('served')),
         60_000,
       );
-      // The others go on without the survivors: what they acknowledge then is what is lost.
+      // The majority continues without the survivors. The writes that it acknowledges now will be lost.
       await Promise.all(survivors.map(powerOff));
       const shared = writer.count;
       await waitFor('writes without the survivors', () => writer.count > shared + 30, 60_000);
@@ -70,14 +71,14 @@ export function tellRecoverRows(version: EtcdVersion, count: number, rows: 'all'
       expect(told.outcome).toBe('recover');
       expect(told.survivors).toHaveLength(count - majority);
 
-      // Killed at every step: before the agents are held it begins anew, from then on --resume goes on.
+      // Kill the command in each phase. It starts over until the agents are paused, and needs --resume from then on.
       let underWay = false;
       for (const phase of rows === 'all' ? [...beforeHold, ...restorePhases] : ['Stop etcd', 'Start etcd']) {
         const args = underWay ? ['--resume'] : confirmed;
         underWay = !beforeHold.includes(phase);
         const running = world.cluster.startCoordinator(['recover', ...args], { timeoutMs: 120_000 });
         const early = running.ended.then((outcome) => {
-          throw new Error(`it ended before it came to "${phase}": ${describeOutcome(outcome)}`);
+          throw new Error(`recover exited before phase "${phase}": ${describeOutcome(outcome)}`);
         });
         const reached = waitFor(phase, () => running.stderr().includes(phase), 120_000, 20);
         await Promise.race([reached, early]);
@@ -99,18 +100,18 @@ export function tellRecoverRows(version: EtcdVersion, count: number, rows: 'all'
 
   if (rows === 'wiped') return;
 
-  test('a cluster that serves is not recovered', async () => {
+  test('recover refuses a cluster that still has a quorum', async () => {
     const outcome = await recover(...confirmed);
     expect(outcome.code, describeOutcome(outcome)).toBe(6);
     expect(outcome.stderr).toContain('still has a quorum');
   });
 
-  test('a majority killed with its data intact: they are to be started, and nothing else is offered', async () => {
+  test('if a majority is down with intact data, recover refuses and advises starting those members', async () => {
     const killed = world.nodes.slice(0, majority);
     await Promise.all(killed.map(powerOff));
     await Promise.all(
       killed.map((node) => {
-        // Their etcd ends at once, however often it is started.
+        // Make etcd exit immediately on every start.
         node.configure({ etcdBinary: '/bin/false' });
         return node.startAgent();
       }),
@@ -135,7 +136,7 @@ export function tellRecoverRows(version: EtcdVersion, count: number, rows: 'all'
     await world.whole(60_000);
   });
 
-  test('a node that was given up and comes back is fenced, and joins again with what the others have', async () => {
+  test('recover requires --give-up for an unreachable node, which later rejoins with a new member ID', async () => {
     const away = world.nodes[count - 1]!;
     const wiped = world.nodes.slice(0, majority - 1);
     const former = await world.memberId(away);
@@ -155,7 +156,7 @@ export function tellRecoverRows(version: EtcdVersion, count: number, rows: 'all'
     expect(await world.memberId(away)).not.toBe(former);
   });
 
-  /** Nothing is lost that was acknowledged before the moment that was told. */
+  /** Asserts that no write acknowledged before the reported time was lost. */
   async function expectBounded(written: Written, told: RecoverView): Promise<void> {
     const listed = await etcdctl(world.cluster, world.nodes[0]!, ['get', 'last/', '--prefix', '--keys-only']);
     const there = new Set(listed.split('\n'));

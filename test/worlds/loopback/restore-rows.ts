@@ -1,6 +1,7 @@
 /**
- * A restore of a whole cluster from a snapshot: the data of the snapshot everywhere under new ids, the data of before moved
- * aside and nothing deleted; killed at any step it goes on; taken back, the former cluster is what it was.
+ * Restores a whole cluster from a snapshot. Every member gets the snapshot's data and a new ID, and the previous data
+ * is moved aside, not deleted. A restore resumes after a kill at any step, and undoing it brings back the previous
+ * cluster.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -19,7 +20,7 @@ import { etcdctl } from './etcd-access.js';
 import { flipInWal } from './faults.js';
 import { HealingWorld } from './healing-world.js';
 
-/** What the coordinator says when it begins each phase of a restore, in order. */
+/** The progress lines that start each phase of a restore, in order. */
 export const restorePhases = [
   'Pause the agents',
   'Stop etcd and move its data aside',
@@ -42,7 +43,7 @@ export class RestoreWorld {
     readonly file: string,
   ) {}
 
-  /** A cluster with keys in a snapshot, and others that were written after it. */
+  /** Starts a cluster, writes `keys`, saves a snapshot and then writes more keys. */
   static async start(version: EtcdVersion, keys: readonly string[] = ['kept/a']): Promise<RestoreWorld> {
     const healing = await HealingWorld.start({ version });
     const world = new RestoreWorld(healing, join(healing.cluster.dir, 'saved.db'));
@@ -92,8 +93,9 @@ export class RestoreWorld {
   }
 
   /**
-   * Strikes when the command begins its first phase; then `--resume` at the next one, and so on, until a last one has ended it.
-   * While it is under way every other command that changes something names it.
+   * Injects a fault when the command begins the first phase, then runs `--resume` with a fault in the next phase, and
+   * so on, until a final `--resume` completes it. Also asserts that other mutating commands refuse to run and name the
+   * unfinished operation.
    */
   async killedAt(
     args: readonly string[],
@@ -108,7 +110,7 @@ export class RestoreWorld {
         if (line.startsWith(phase)) struck ??= Promise.resolve(strike(running));
       });
       const outcome = await running.ended;
-      expect(struck, `${phase} was begun: ${describeOutcome(outcome)}`).toBeDefined();
+      expect(struck, `phase "${phase}" started: ${describeOutcome(outcome)}`).toBeDefined();
       await struck;
       if (outcome.code === 0) break;
       if (phase === 'Start etcd') {
@@ -131,7 +133,7 @@ export class RestoreWorld {
     expect(outcome.code, describeOutcome(outcome)).toBe(0);
   }
 
-  /** The keys as every member's own store has them. */
+  /** Returns all keys and values, and asserts that every member's local store has the same ones. */
   async keys(): Promise<string> {
     const read = await Promise.all(
       this.nodes.map(async (node) => {
@@ -143,7 +145,7 @@ export class RestoreWorld {
     return read[0]!;
   }
 
-  /** The highest that any member tells. */
+  /** The highest revision that any member reports. */
   async revision(): Promise<bigint> {
     const told = await Promise.all(this.nodes.map((node) => this.healing.status(node)));
     return told.reduce((most, status) => {
@@ -158,7 +160,7 @@ export class RestoreWorld {
     );
   }
 
-  /** The cluster is the one on record, its agents are free again, and each etcd.conf says `existing`. */
+  /** Asserts that the cluster matches its record, that no agent is paused, and that each etcd.conf says `existing`. */
   async settled(): Promise<void> {
     await this.healing.whole(30_000);
     const record = this.cluster.record()!;
@@ -189,9 +191,8 @@ function begin(version: EtcdVersion): () => RestoreWorld {
   return () => world;
 }
 
-/** There and back. */
 function tellPlainRestore(world: () => RestoreWorld): void {
-  test('a snapshot is put in the place of all data, under new ids, and nothing is deleted', async () => {
+  test('restore replaces all data with the snapshot under a new cluster ID, and keeps the previous data', async () => {
     const before = world().cluster.record()!;
     const outcome = await world().restore();
     expect(outcome.code, describeOutcome(outcome)).toBe(0);
@@ -205,10 +206,10 @@ function tellPlainRestore(world: () => RestoreWorld): void {
     for (const node of world().nodes) expect(world().aside(node)).toHaveLength(1);
   });
 
-  test('taken back, the former cluster is what it was: its ids, its members and what was written since', async () => {
+  test('restore undo brings back the previous cluster, including writes made after the snapshot', async () => {
     const outcome = await world().undo();
     expect(outcome.code, describeOutcome(outcome)).toBe(0);
-    // This etcd cannot raise a revision, so clients see some twice.
+    // This etcd version cannot bump the revision, so clients see some revisions twice.
     expect(outcome.stderr).toMatch(/will reuse revisions .*: stop Kubernetes API servers, Patroni/);
     expect(outcome.stderr).toMatch(/moved backward: restart Kubernetes API servers, Patroni/);
     await world().settled();
@@ -216,12 +217,12 @@ function tellPlainRestore(world: () => RestoreWorld): void {
   });
 }
 
-/** There and back, then the same killed at every step. */
+/** Tests restore and undo, first uninterrupted and then with a kill in every phase. */
 export function tellRestoreRows(version: EtcdVersion): void {
   const world = begin(version);
   const newer = etcdVersions.find((each) => minorOf(each) > minorOf(version));
 
-  test('what is no snapshot of such an etcd, or not whole, is refused before any node hears of it', async () => {
+  test('restore refuses a corrupt, missing or newer-version snapshot without changing the cluster record', async () => {
     const { dir } = world().cluster;
     const whole = readFileSync(world().file);
     const flipped = Buffer.from(whole);
@@ -252,7 +253,7 @@ export function tellRestoreRows(version: EtcdVersion): void {
 
   tellPlainRestore(world);
 
-  test('the coordinator killed at every step of a restore: nothing else may begin, and --resume ends it', async () => {
+  test('a restore killed in every phase blocks other changes, and --resume completes it', async () => {
     await world().killedAt(
       ['restore', world().file, '--yes', '--confirm', 'test'],
       restorePhases,
@@ -262,7 +263,7 @@ export function tellRestoreRows(version: EtcdVersion): void {
     expect(await world().keys()).toBe(ofSnapshot);
   });
 
-  test('the coordinator killed at every step of an undo: --resume ends it', async () => {
+  test('an undo killed in every phase is completed by --resume', async () => {
     await world().killedAt(['restore', 'undo', '--yes', '--confirm', 'test'], undoPhases, (running) =>
       running.kill('SIGKILL'),
     );
@@ -270,7 +271,7 @@ export function tellRestoreRows(version: EtcdVersion): void {
     expect(await world().keys()).toBe(ofLater);
   });
 
-  test('an agent killed at every step of a restore, and its etcd at the last: run again it goes on', async () => {
+  test('a restore completes with --resume after an agent, and sometimes its etcd, is killed in every phase', async () => {
     let turn = 0;
     await world().killedAt(
       ['restore', world().file, '--yes', '--confirm', 'test'],
@@ -287,7 +288,7 @@ export function tellRestoreRows(version: EtcdVersion): void {
     expect(await world().keys()).toBe(ofSnapshot);
   });
 
-  test('a restore that was cut short is taken back; a member whose former data is damaged by then is left to its repair', async () => {
+  test('undo rolls back an interrupted restore, and a member whose previous data is corrupt is repaired', async () => {
     const former = world().cluster.record()!.clusterId;
     const before = await world().keys();
     const file = world().file;

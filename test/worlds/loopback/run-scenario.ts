@@ -1,4 +1,4 @@
-/** Scenarios of `test/scenarios` with real etcds and agents, one after the other on one cluster. */
+/** Runs the scenarios of `test/scenarios` in sequence on one cluster of real etcd members and agents. */
 import { expect } from 'vitest';
 import type { Fault, FaultKind, Scenario, Target } from '../../scenarios/scenario.js';
 import { freePorts, sleep, type TestNode } from '../../support/index.js';
@@ -6,9 +6,11 @@ import { changeMembers } from './etcd-access.js';
 import { corruptWal, loseConf, truncateDb, wipe } from './faults.js';
 import type { HealingWorld } from './healing-world.js';
 
-/** From the first fault until everything that comes back by itself is back: a test has no minutes to wait. */
+/**
+ * The latest time by which a scenario's faults must be injected and its temporary faults over, to keep the tests short.
+ */
 const faultsMsMax = 4_500;
-/** After these a node is another member. */
+/** Faults after which the node has a new member ID. */
 const replacing: readonly FaultKind[] = [
   'wipe',
   'corruptWal',
@@ -25,7 +27,7 @@ type Makers = {
   ) => Promise<unknown>;
 };
 
-/** The faults of this world, on one node. Each ends when what it does by itself later is done too. */
+/** Injects each supported fault into one node. A temporary fault resolves only when it is over. */
 const makers: Makers = {
   kill: (node) => node.killEtcd(),
   wipe: (node, { etcd }) => wipe(node, etcd),
@@ -49,14 +51,16 @@ const makers: Makers = {
   },
 };
 
-/** Whether this world can make its faults, and sees its end, in the time of a test. */
+/** Whether this world supports the scenario's faults and can observe its outcome within a test's time limit. */
 export function isRunHere({ nodes, faults, ends }: Scenario): boolean {
   const isMade = ({ atMs, fault }: Scenario['faults'][number]) =>
     fault.kind in makers && atMs + ('forMs' in fault ? fault.forMs : 0) <= faultsMsMax;
   return nodes === 3 && ends.kind === 'healed' && faults.every(isMade);
 }
 
-/** Makes its faults while a client writes; in time all is whole again, and no acknowledged write is missing. */
+/**
+ * Injects the faults while a client writes. The cluster must become healthy again without losing an acknowledged write.
+ */
 export async function runScenario(world: HealingWorld, { faults, ends }: Scenario): Promise<void> {
   const leader = await world.leader();
   const [follower, secondFollower] = world.nodes.filter((node) => node !== leader) as [TestNode, TestNode];
@@ -91,5 +95,5 @@ export async function runScenario(world: HealingWorld, { faults, ends }: Scenari
   );
   const after = await ids();
   for (const [at, node] of world.nodes.entries())
-    expect(after[at] !== before[at], `${node.name} is another member now`).toBe(replaced.has(node));
+    expect(after[at] !== before[at], `${node.name} has a new member ID`).toBe(replaced.has(node));
 }

@@ -94,7 +94,7 @@ export class StreamClient {
     options: StreamOptions = {},
   ): Promise<StreamClient> {
     const running = () => cluster.nodes.filter((node) => node.etcdPid() !== undefined);
-    // The processes name the cluster's directory, so they are ended together with the cluster.
+    // The processes mention the cluster's directory, so closing the cluster kills them.
     return StreamClient.startIn(cluster.dir, writer, {
       endpoints: () => running().map(({ clientURL }) => clientURL),
       credentials: options.credentials ?? (await etcdCredentials(cluster)),
@@ -171,7 +171,7 @@ export class StreamClient {
     }
   }
 
-  /** Ends the processes without a report. The leases expire by themselves. */
+  /** Kills the processes without a report. The leases expire by themselves. */
   async close(): Promise<void> {
     this.closed = true;
     this.reconnect();

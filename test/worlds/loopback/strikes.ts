@@ -1,26 +1,26 @@
-/** Processes ended at a chosen moment of a repair: when its journal reaches a stage, or after a time drawn from a seed. */
+/** Kills processes during a repair, either when its journal reaches a stage or after a seeded random delay. */
 import { kill, sleep, type TestNode, waitFor } from '../../support/index.js';
 import { journalOf } from './agent-record.js';
 
 export type Victim = 'agent' | 'etcd' | 'agent and etcd';
 
-/** SIGKILL for what runs of it now. */
+/** Sends SIGKILL to the victim's running processes. */
 async function strike(node: TestNode, victim: Victim): Promise<void> {
   if (victim !== 'agent') for (const pid of node.etcdPids()) kill(pid, 'SIGKILL');
   if (victim === 'etcd') return;
   await node.endAgent();
-  // Once more: the agent may have started one as it died.
+  // Kill etcd again, because the agent may have restarted it just before dying.
   if (victim === 'agent and etcd') for (const pid of node.etcdPids()) kill(pid, 'SIGKILL');
 }
 
 export interface Strikes {
-  /** Stages at which it struck, in order. */
+  /** The stages at which a fault was injected, in order. */
   readonly at: readonly string[];
 }
 
 /**
- * Strikes once at every stage that the journal of this node's repair reaches, each time it is written there, and starts
- * the agent again; ends with the repair, or after `timeoutMs`.
+ * Kills the victim once at each stage that the node's repair journal reaches, and restarts the agent. Returns when the
+ * repair finishes, and throws after `timeoutMs`.
  */
 export async function strikeAtEveryStage(
   node: TestNode,
@@ -34,7 +34,9 @@ export async function strikeAtEveryStage(
     const journal = journalOf(node);
     if (journal === undefined) return { at };
     if (performance.now() > deadline)
-      throw new Error(`the repair is at ${journal.stage} after ${timeoutMs} ms; struck at ${at.join(', ')}`);
+      throw new Error(
+        `the repair is at ${journal.stage} after ${timeoutMs} ms; faults injected at ${at.join(', ')}`,
+      );
     if (at.includes(journal.stage)) {
       await sleep(1);
       continue;
@@ -45,7 +47,7 @@ export async function strikeAtEveryStage(
   }
 }
 
-/** Strikes `times` times, each after a random part of `withinMs`, while the repair goes on; fewer where it ends before. */
+/** Kills a random victim up to `times` times, each after a random delay below `withinMs`, until the repair finishes. */
 export async function strikeAtRandom(
   node: TestNode,
   chance: () => number,

@@ -1,11 +1,11 @@
 /**
- * A TCP proxy in this process that can stop passing what goes one way between two parties, as a network that drops packets
- * does: connections stay open and nothing arrives. Who is who is asked of the caller, per connection.
+ * An in-process TCP proxy that can block one direction between two parties, like a network that drops packets:
+ * connections stay open, but no data arrives. The caller identifies the source of each connection.
  */
 import { createConnection, createServer, type Server, type Socket } from 'node:net';
 
 interface Wire {
-  /** Who dialled and who was dialled. */
+  /** The names of the connection's source and destination. */
   readonly from: string;
   readonly to: string;
 }
@@ -14,7 +14,7 @@ export interface ProxyOptions {
   readonly listenPort: number;
   readonly targetPort: number;
   readonly to: string;
-  /** Who has opened the connection with this local port. */
+  /** Identifies the party that opened a connection from this source port. */
   readonly whoDialled: (port: number) => Promise<string>;
   readonly mayPass: (sender: string, receiver: string) => boolean;
 }
@@ -35,7 +35,7 @@ export class TcpProxy {
     return proxy;
   }
 
-  /** To be called when what may pass has changed: what is held back is let go, or no more is taken. */
+  /** Pauses or resumes each connection. Call it whenever the result of `mayPass` changes. */
   refresh(): void {
     for (const link of this.links) link.refresh();
   }
@@ -58,7 +58,7 @@ export class TcpProxy {
   }
 }
 
-/** One connection: two directions, each open or held. */
+/** One proxied connection. Each direction can be paused separately. */
 class Link {
   private readonly target: Socket;
 

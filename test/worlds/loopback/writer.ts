@@ -1,27 +1,27 @@
 /**
- * A client of the cluster that writes new keys without pause, through every member in turn, each again and again until it is
- * acknowledged: the next one shows that none was given up. All of them must still be there, whatever was broken and healed.
+ * A client that continuously writes new keys through each member in turn. It retries each key until it is acknowledged,
+ * so progress shows that no key was abandoned. Every acknowledged key must survive any fault and repair.
  */
 import { connectEtcd, type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
 import type { TestCluster, TestNode } from '../../support/index.js';
 import { sleep, waitFor } from '../../support/index.js';
 import { type EtcdCredentials, etcdCredentials } from './etcd-access.js';
 
-/** Longest wait for one write. A member that cannot reach its leader keeps a client waiting longer. */
+/** The timeout of one write. A member that cannot reach its leader would block a client for longer. */
 const writeMsMax = 1_000;
-/** Between two writes: some hundred keys in a test are enough to notice a lost one, and reading them back is quick. */
+/** The pause between writes. A few hundred keys per test are enough to detect a loss, and are quick to read back. */
 const pauseMs = 120;
-/** A member that did not take a write is passed over for this long. */
+/** How long a member is skipped after a failed write. */
 const passOverMs = 300;
 
 type Target = Pick<TestNode, 'clientURL'> & Partial<Pick<TestNode, 'etcdPid'>>;
 
 export interface Written {
-  /** Keys whose write etcd has acknowledged; the value is the key. */
+  /** The keys that etcd acknowledged. Each value equals its key. */
   readonly acknowledged: readonly string[];
-  /** When each of them was, by the wall clock, in milliseconds. */
+  /** The wall-clock time of each acknowledgement. */
   readonly acknowledgedAtMs: readonly number[];
-  /** How many tries ended otherwise: their keys may have been there already. */
+  /** The number of unacknowledged attempts. Their writes may still have been applied. */
   readonly unknown: number;
   /** Failed attempts, by error kind. A connection timeout counts as `deadline`. */
   readonly refusals: Readonly<Record<string, number>>;
@@ -43,8 +43,8 @@ export class Writer {
   ) {}
 
   /**
-   * Begins to write through these nodes (default: all of the cluster). `prefix` must be new in this cluster. `credentials`: by default the
-   * operator's of now, for as long as it writes.
+   * Starts writing through `nodes`, by default all of them. `prefix` must be unused in this cluster. `credentials`
+   * defaults to the operator's current ones, which are not reloaded.
    */
   static async start(
     cluster: TestCluster,
@@ -63,7 +63,7 @@ export class Writer {
     return writer;
   }
 
-  /** How many writes were acknowledged so far. */
+  /** The number of writes acknowledged so far. */
   get count(): number {
     return this.acknowledged.length;
   }
@@ -74,7 +74,6 @@ export class Writer {
     await waitFor(`${count} more writes to ${this.prefix}`, () => this.count >= target, 60_000);
   }
 
-  /** Ends it. */
   async stop(): Promise<Written> {
     this.stopping = true;
     await this.running;

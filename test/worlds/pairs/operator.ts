@@ -25,7 +25,7 @@ const optional = /^(or\b|if |once |no action|to roll back)/;
 const precondition = /^on etcd\d+: |\bonce |^getent /;
 const otherState = /newer state|after the CA change/;
 
-/** Ends a stuck test. Without quorum, an agent waits a minute for a dead host before it starts etcd. */
+/** Timeout for a stuck test. Without quorum, an agent waits a minute for a dead host before it starts etcd. */
 const phaseMsMax = 240_000;
 /** Agents need a few rounds to notice the effect of a command, so `status` may repeat its advice for a while. */
 const repeatMsMax = 30_000;

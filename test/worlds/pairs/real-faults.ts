@@ -1,4 +1,4 @@
-/** The rows of tables.ts on a loopback cluster. */
+/** Implements the faults of tables.ts on a loopback cluster. */
 import { once } from 'node:events';
 import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';

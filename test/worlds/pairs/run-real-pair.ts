@@ -17,7 +17,7 @@ import type { Pair } from './tables.js';
 
 const healing =
   '{ watch: 1s, evidence: 500ms, hang: 5s, hangUptime: 5s, removed: 3s, replace: 3s, hold: 0s }';
-/** If no write is acknowledged in this time, the operator looks at `status` again. */
+/** If no write is acknowledged in this time, the operator runs `status` again. */
 const writeMsMax = 5_000;
 
 /** Returns a summary of the commands that were needed. Throws an error with the whole history if the oracle is violated. */
@@ -40,7 +40,7 @@ export async function runRealPair(
       (node) =>
         `--- ${node.name}\n${eventLines(node).slice(-8).join('\n')}${node.agentRuns ? '' : `\n${node.agentLog().slice(-1_500)}`}`,
     );
-    const again = `again: npm run test:pairs -- ${pair.name} --etcd ${version}`;
+    const again = `replay: npm run test:pairs -- ${pair.name} --etcd ${version}`;
     const lines = [`${pair.name}: ${(error as Error).message}`, ...(onLine ? [] : history), ...events, again];
     throw new Error(lines.join('\n'), { cause: error });
   } finally {

@@ -1,4 +1,4 @@
-/** The applications of a cluster. Each keeps the files that it was given, whatever is issued later. */
+/** The client applications of a cluster. Each keeps its original TLS files, even if newer ones are issued. */
 import { cpSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { sleep } from '../../../support/index.js';

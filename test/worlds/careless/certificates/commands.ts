@@ -18,7 +18,7 @@ export interface Command {
   /** Without `--yes`. */
   readonly args: readonly string[];
   readonly mustBeRefused?: true;
-  /** May lose access once the command starts, and must have lost it after `complete`. */
+  /** Clients that may lose access once the command starts, and must have lost it after `complete`. */
   readonly bars?: readonly Client[];
   /** The operator's remaining steps. */
   complete?(): Promise<unknown>;
@@ -31,7 +31,7 @@ interface Draft {
 }
 
 interface Row {
-  /** Outside a rotation, and while the previous and the new CAs overlap. */
+  /** The weights outside a rotation and while the previous and new CAs overlap. */
   readonly weights: readonly [number, number];
   draw(draft: Draft): Command | Promise<Command>;
 }
@@ -81,7 +81,7 @@ function finish({ operator, model }: Draft): Command {
 export function abort({ operator, model, chance }: Draft): Command {
   const { clients } = operator;
   const previous = model.previous!;
-  // Nothing is promised about certificates of the abandoned CA.
+  // Certificates from the abandoned CA are not guaranteed to work or to fail.
   clients.release(clients.valid.filter((client) => !previous.clients.includes(client)));
   Object.assign(model, { cas: previous.cas, previous: undefined });
   return {

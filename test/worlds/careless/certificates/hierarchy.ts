@@ -20,7 +20,9 @@ export interface Hierarchy {
 
 export const plainShape: Shape = { depth: 2, traits: [] };
 
-/** Every third seed is ordinary. The others take turns on the unusual traits, one each, so that no defect masks another. */
+/**
+ * Every third seed is ordinary. The others cycle through the unusual traits, one each, so that no defect masks another.
+ */
 export function drawShape(seed: number, chance: SimChance): Shape {
   const depth = chance.pick([1, 2, 2, 2, 3, 3, 4]);
   const names = chance.shuffled(Object.keys(ordinaryTraits)).slice(0, chance.int(2, 5));
