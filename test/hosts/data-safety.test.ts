@@ -1,7 +1,7 @@
 /**
- * The cluster's data on real hosts: what agents do about it inside the sandbox of their unit. Snapshots by a schedule, restores,
- * a quorum that is lost, the database's room; and the power that fails in the middle of each. One story, told in order. What is
- * done in which situation is told elsewhere (test/integration); here is what only booted hosts can show.
+ * Tests snapshots, maintenance, restore and recovery inside the sandbox of the agent's unit, with power cuts. The tests
+ * share one cluster and run in order. They cover only behavior that needs booted hosts; test/integration covers the
+ * rest.
  */
 import { copyFileSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,7 +23,7 @@ const confirmed = ['--yes', '--confirm', 'etcd-cluster'];
 const partMsMax = 120_000;
 
 await story(
-  // As Debian's etcd-client has it: what restores a snapshot is no part of etcd-server.
+  // Restoring a snapshot needs etcdctl, which Debian ships in etcd-client and not in etcd-server.
   (host) =>
     copyFileSync(join(checkout, '.cache', 'etcd', '3.4.23', 'etcdctl'), host.path('/usr/bin/etcdctl')),
   tell,
@@ -46,14 +46,14 @@ function tell(lab: Lab): void {
     return output;
   }
 
-  /** Of an agent's snapshot policy, as an operator changes it. */
+  /** Changes the snapshot interval in the topology and applies it. */
   async function apply(every: string): Promise<void> {
     const topology = join(runDir, 'cluster.yaml');
     writeFileSync(topology, readFileSync(topology, 'utf8').replace(/^( *every:).*$/m, `$1 ${every}`));
     await coordinator(0, 'apply', '-f', topology);
   }
 
-  /** The keys of the tests, read through every member. */
+  /** Reads the test keys through every member, and expects the same result from each. */
   async function keys(): Promise<string> {
     const read = await Promise.all(lab.hosts.map((host) => etcdctl(host, 'get', 'app/', '--prefix')));
     expect(new Set(read).size, read.join('\n---\n')).toBe(1);
@@ -66,7 +66,7 @@ function tell(lab: Lab): void {
     for (const host of hosts) await listening(host);
   };
 
-  /** Runs the command; the power of the host fails while its new data dir is being made. */
+  /** Runs the command, and cuts the host's power while its new data directory is being created. */
   async function cutShort(host: Host, ...args: string[]): Promise<void> {
     const running = lab.coordinator(args);
     await Promise.race([whilePlacing(host), running.then(tooEarly)]);
@@ -89,18 +89,21 @@ function tell(lab: Lab): void {
     await coordinator(0, 'bootstrap', '--yes');
   });
 
-  describe('snapshots that agents take by themselves', () => {
-    test('come one agent at a time, and from more than one; each is tried, and nothing is left of the trials', async () => {
+  describe('scheduled snapshots', () => {
+    test('agents take and verify snapshots one at a time, on more than one host', async () => {
       const agents = await Promise.all(lab.hosts.map((host) => mainPid(host, 'etcd-agent')));
       await etcdctl(etcd0, 'put', 'app/a', 'early');
       const atMs = Date.now();
       await apply('10s');
-      const hosts = await until('verified ones on two hosts', partMsMax, async () => {
+      const hosts = await until('verified snapshots on two hosts', partMsMax, async () => {
         const found = lab.hosts.filter(hasVerified);
         return found.length > 1 ? { value: found } : { notYet: `${found.map(({ name }) => name)}` };
       });
       expect(await Promise.all(lab.hosts.map((host) => mainPid(host, 'etcd-agent')))).toEqual(agents);
-      expect(await turns(atMs), 'the agents, in turns').toMatchObject({ overlaps: [], failed: [] });
+      expect(await turns(atMs), 'overlapping or failed snapshots').toMatchObject({
+        overlaps: [],
+        failed: [],
+      });
       const listed = await list(lab);
       for (const { name } of hosts)
         expect(listed.find(({ node }) => node === name)?.stored).toContainEqual(
@@ -108,17 +111,17 @@ function tell(lab: Lab): void {
         );
     });
 
-    test('leave nothing of a trial in the middle of which the agent is killed, nor of any other', async () => {
-      const host = await until('a trial', partMsMax, async () => {
+    test('no test restore leaves files behind, even if the agent is killed during one', async () => {
+      const host = await until('a test restore', partMsMax, async () => {
         const found = lab.hosts.find((each) => existsSync(each.path(`${snapshots}/trial/data/member`)));
         return found === undefined ? { notYet: 'none' } : { value: found };
       });
       const killed = await mainPid(host, 'etcd-agent');
       await host.must('systemctl', 'kill', '--signal=KILL', '--kill-whom=main', 'etcd-agent');
       await another(host, 'etcd-agent', killed);
-      await until('the rest of the trial is gone', 30_000, async () => {
+      await until('the test restore directory is removed', 30_000, async () => {
         const left = existsSync(host.path(`${snapshots}/trial`));
-        return left ? { notYet: 'it is there' } : { value: undefined };
+        return left ? { notYet: 'it still exists' } : { value: undefined };
       });
       await listening(host);
       await apply('6h');
@@ -134,10 +137,10 @@ function tell(lab: Lab): void {
       }
     });
 
-    /** In the agents' control groups is nobody but themselves. */
+    /** Waits until each agent is the only process in its control group. */
     async function atRest(): Promise<void> {
       for (const host of lab.hosts)
-        await until(`the agent of ${host.name} is alone`, 30_000, async () => {
+        await until(`the agent on ${host.name} has no child process`, 30_000, async () => {
           const pids = await host.must('cat', '/sys/fs/cgroup/system.slice/etcd-agent.service/cgroup.procs');
           const pid = await property(host, 'etcd-agent', 'MainPID');
           return pids === pid ? { value: undefined } : { notYet: pids };
@@ -158,8 +161,8 @@ function tell(lab: Lab): void {
     }
   });
 
-  describe('room', () => {
-    test('compact, defrag and another quota: members are restarted in turns, and serve all the while', async () => {
+  describe('maintenance', () => {
+    test('compact and defrag restart no member, and quota set restarts every member', async () => {
       for (const each of ['b', 'b', 'b']) await etcdctl(etcd0, 'put', 'app/a', each);
       const before = await Promise.all(lab.hosts.map((host) => mainPid(host, 'etcd')));
       await coordinator(0, 'compact', '--yes');
@@ -205,8 +208,8 @@ function tell(lab: Lab): void {
     });
   });
 
-  describe('a restore', () => {
-    test('that a power cut of one host interrupts goes on when it is back', async () => {
+  describe('restore', () => {
+    test('resumes after a power cut on one host', async () => {
       await etcdctl(etcd0, 'put', 'app/a', 'kept');
       await coordinator(0, 'snapshot', 'save', file);
       await etcdctl(etcd0, 'put', 'app/a', 'later');
@@ -216,7 +219,7 @@ function tell(lab: Lab): void {
       expect(await keys()).toBe('app/a kept');
     });
 
-    test('outlives a power cut of all hosts: etcd is enabled, and only this cluster comes back', async () => {
+    test('the restored cluster survives a power cut on all hosts', async () => {
       for (const host of lab.hosts) {
         expect(await property(host, 'etcd', 'UnitFileState')).toBe('enabled');
         expect(await host.must('stat', '-c', '%a %U:%G', dataDir)).toBe('700 etcd:etcd');
@@ -229,12 +232,12 @@ function tell(lab: Lab): void {
       expect(await keys()).toBe('app/a kept');
     });
 
-    test('is taken back: what was written after the snapshot is there again', async () => {
+    test('undo brings back the writes made after the snapshot', async () => {
       await coordinator(0, 'restore', 'undo', ...confirmed);
       expect(await keys()).toBe('app/a later app/z later');
     });
 
-    test('while a host is off: its etcd does not serve the former data when it is back, and rejoins once it is told', async () => {
+    test('a host that was off during the restore does not serve its old data, and rejoins after --resume', async () => {
       await etcd2.powerCut();
       await coordinator(3, 'restore', file, '--without', 'etcd2', ...confirmed);
       await etcdctl(etcd0, 'put', 'app/z', 'of the new cluster');
@@ -242,7 +245,7 @@ function tell(lab: Lab): void {
       await etcd2.boot();
       await recorded(etcd2, atMs, 'waiting for the coordinator');
       expect((await coordinator(0, 'explain', 'etcd2')).stdout).toContain('waiting for the coordinator');
-      // Longer than any start that was under way.
+      // Long enough for any start in progress to take effect.
       await sleep(3_000);
       expect(await property(etcd2, 'etcd', 'UnitFileState')).toBe('enabled');
       expect(await property(etcd2, 'etcd', 'ExecMainStartTimestampMonotonic'), 'started since the boot').toBe(
@@ -260,16 +263,16 @@ function tell(lab: Lab): void {
     });
   });
 
-  describe('all hosts lose power, one disk comes back with a new system and one without data', () => {
+  describe('all hosts lose power, one is reinstalled and another loses its data', () => {
     let cutMs = 0;
 
-    test('then there is no quorum, and a host that was installed anew takes no place: it is to be given up', async () => {
+    test('token --replace and recover are refused until the reinstalled host is given up', async () => {
       const ids = await whole(lab);
       application = new Application(lab, { pauseMs: 250 });
       for (const host of lab.hosts) await application.writesThrough(host, 0, 60_000);
       const writtenMs = Date.now();
-      // Its agent writes it down every ten seconds, to be known after a power cut.
-      await until('etcd0 remembers a read of after these', 30_000, async () => {
+      // The agent persists its last served read every ten seconds, so that it survives a power cut.
+      await until('etcd0 records a read after the writes', 30_000, async () => {
         const text = readFileSync(etcd0.path('/var/lib/etcd-agent/positions.json'), 'utf8');
         const { served } = JSON.parse(text) as { served?: { memberId: string; at: string } };
         const isLater = served?.memberId === ids.etcd0 && Date.parse(served!.at) > writtenMs;
@@ -288,14 +291,14 @@ function tell(lab: Lab): void {
       expect(refused.stdout).toContain('etcd1 cannot be reached');
     });
 
-    test('recover goes on from the survivor, whose power fails in the middle of it, and the new host joins after it', async () => {
+    test('recover resumes after a power cut on the survivor, and the reinstalled host then joins', async () => {
       const recover = ['recover', '--give-up', 'etcd1'];
       const { stdout } = await coordinator(0, ...recover, '--dry-run', '-o', 'json');
       const plan = JSON.parse(stdout) as {
         survivors: { node: string; etcd: string }[];
         losses: { kept: { before: string } };
       };
-      // Its agent still waits for the one of etcd1, or has started it: without a quorum it answers nobody.
+      // Either the agent still waits for etcd1's agent, or it has started etcd, which does not respond without quorum.
       expect(plan.survivors).toMatchObject([
         { node: 'etcd0', etcd: expect.stringMatching(/^(stopped|silent)$/) },
       ]);
@@ -308,7 +311,7 @@ function tell(lab: Lab): void {
       await whole(lab);
       const owed = application!.acknowledgedBefore(before);
       expect(owed.length).toBeGreaterThanOrEqual(lab.hosts.length);
-      told(`recover: all ${owed.length} writes of before ${plan.losses.kept.before} are kept`);
+      told(`recover: all ${owed.length} writes from before ${plan.losses.kept.before} are kept`);
       const sinceMs = performance.now();
       for (const host of lab.hosts) {
         await application!.writesThrough(host, sinceMs, 60_000);
@@ -318,19 +321,22 @@ function tell(lab: Lab): void {
     });
   });
 
-  test('no agent was denied anything by its unit', async () => {
+  test('no agent logged a permission error from its sandbox', async () => {
     for (const host of lab.hosts) await nothingDenied(host);
   });
 }
 
-/** Its agent has taken one and tried it, by what lies on its disk. */
+/** Checks on the host's disk whether its agent has taken and verified a snapshot. */
 function hasVerified(host: Host): boolean {
   const directory = host.path(snapshots);
   const notes = namesIn(directory).filter((name) => name.endsWith('.snapshot.json'));
   return notes.some((name) => !/"verified": null/.test(readFileSync(join(directory, name), 'utf8')));
 }
 
-/** Waits until the host's agent has recorded an event with these words. Read from its disk: it costs the machine nothing. */
+/**
+ * Waits until the host's agent has recorded an event that contains `text`. Polls the disk, which is cheaper than the
+ * CLI.
+ */
 async function recorded(host: Host, sinceMs: number, words: string): Promise<void> {
   await until(`${host.name} records: ${words}`, 60_000, async () => {
     const directory = host.path('/var/lib/etcd-agent');
@@ -355,7 +361,7 @@ async function list(lab: Lab): Promise<Listed[]> {
 function etcdctl(host: Host, ...args: string[]): Promise<string> {
   const papers = ['--cacert=etcd-root-ca.pem', '--cert=etcd.pem', '--key=etcd-key.pem'];
   const words = ['-C', '/etc/etcd', 'ETCDCTL_API=3', 'etcdctl', `--endpoints=https://${host.address}:2379`];
-  // Its own defaults are 2 s and 5 s.
+  // etcdctl's defaults are 2 s and 5 s.
   const patient = ['--dial-timeout=20s', '--command-timeout=60s'];
   return host.must('env', ...words, ...papers, ...patient, ...args);
 }
@@ -366,19 +372,19 @@ async function aside(host: Host): Promise<string[]> {
   );
 }
 
-/** Resolves as soon as a restore begins to make a data dir on the host. */
+/** Resolves as soon as a restore starts to create a data directory on the host. */
 async function whilePlacing(host: Host): Promise<void> {
   for (const untilMs = performance.now() + partMsMax; performance.now() < untilMs; await sleep(5)) {
     if (namesIn(host.path(dataDir)).some((name) => name.startsWith('.restore-'))) return;
   }
-  throw new Error(`no data dir is made on ${host.name}`);
+  throw new Error(`no data directory was created on ${host.name}`);
 }
 
 function tooEarly({ stdout, stderr }: Output): never {
-  throw new Error(`it ended before its data dir was made:\n${stdout}\n${stderr}`);
+  throw new Error(`the command exited before it created a data directory:\n${stdout}\n${stderr}`);
 }
 
-/** What the sandbox refuses shows as one of these. */
+/** A sandbox denial appears in the journal as one of these errors. */
 async function nothingDenied(host: Host): Promise<void> {
   const log = await host.must('journalctl', '-u', 'etcd-agent', '-o', 'cat', '--no-pager');
   const denied = /\bE(PERM|ACCES|ROFS)\b|[Pp]ermission denied|[Oo]peration not permitted|[Rr]ead-only file/;

@@ -1,6 +1,6 @@
 /**
- * Hosts without an etcd get one: from Debian's package, by the host's own package manager, and from a file over the link. The
- * power goes in the middle of each. Then the three make a cluster, each under a unit of another style. One story.
+ * Installs etcd on hosts that have none, from Debian's package and from an uploaded archive, with a power cut during
+ * each. The three hosts then form a cluster, each with a different existing unit. The tests run in order.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ import { story } from './lab/story.js';
 
 const agentUnit = readFileSync(join(checkout, 'agent', 'systemd', 'etcd-agent.service'), 'utf8');
 const centosUnit = readFileSync(join(import.meta.dirname, 'testdata', 'centos7-etcd.service'), 'utf8');
-/** By hand, years ago, for another etcd: everything in it would keep ours from starting. */
+/** A handwritten unit for an older installation. Each of its settings would prevent the managed etcd from starting. */
 const oldUnit = `[Service]
 Type=simple
 User=nobody-made-me
@@ -33,7 +33,7 @@ RestartPreventExitStatus=0 1 2
 WantedBy=multi-user.target
 `;
 const etcds = '/usr/local/lib/etcd-agent/etcd';
-/** Where the package manager stops for the power cut: the package is configured, the mask is still there. */
+/** Pauses apt for the power cut, after the package is configured and before the unit is unmasked. */
 const slowHook = '/etc/apt/apt.conf.d/99-slow';
 const record = '/var/lib/etcd-agent/package-install.json';
 
@@ -41,7 +41,7 @@ await story((host) => {
   withoutEtcd(host);
   host.write('/etc/apt/sources.list', '');
   host.write('/etc/systemd/system/etcd-agent.service', agentUnit);
-  // What ran before a power cut is to be read after it.
+  // A persistent journal shows what ran before a power cut.
   mkdirSync(host.path('/var/log/journal'), { recursive: true });
   if (host.name === 'etcd0') {
     giveRepository(host, etcdPackages());
@@ -55,7 +55,7 @@ function tell(lab: Lab): void {
   const [etcd0, etcd1, etcd2] = [lab.host('etcd0'), lab.host('etcd1'), lab.host('etcd2')];
   let archive: Archive;
 
-  test('agents start on hosts that have no etcd and no account for one', async () => {
+  test('agents start on hosts without an etcd binary or an etcd user', async () => {
     await initialise(lab);
     for (const host of lab.hosts) {
       expect((await host.run('id', 'etcd')).code).toBe(1);
@@ -66,8 +66,8 @@ function tell(lab: Lab): void {
     }
   });
 
-  describe('from the package', () => {
-    test('check says which package manager would install it where', async () => {
+  describe('installation from a package', () => {
+    test('check names the packages and the package manager, and reports conflicting units', async () => {
       await etcdWanted(lab, '{ from: package }');
       const { findings } = await check(lab);
       const messages = findings.filter((finding) => /^etcd(-install)?$/.test(finding.check));
@@ -79,7 +79,7 @@ function tell(lab: Lab): void {
         'etcd2 etcd-install fail',
       ]);
       expect(messages[0]!.message).toMatch(/bootstrap.* etcd-server, etcd-client with apt$/);
-      // The package would start what an administrator has left there.
+      // Installing the package would start the administrator's existing unit.
       expect(messages[2]!.message).toContain('prevents masking');
       expect(unitOf(findings, 'etcd1')).toMatchObject({
         result: 'warn',
@@ -91,7 +91,7 @@ function tell(lab: Lab): void {
       });
     });
 
-    test('a host whose repositories have none says so, and leaves no mask', async () => {
+    test('fails if the repositories have no etcd, and does not leave the unit masked', async () => {
       etcd0.write('/etc/apt/sources.list', '');
       const { code, rows, stderr } = await installEtcd(lab, 'etcd0');
       expect(code).not.toBe(0);
@@ -102,7 +102,7 @@ function tell(lab: Lab): void {
       giveRepository(etcd0, etcdPackages());
     });
 
-    test('the power goes when the package is there and its service is masked still: no etcd starts at the boot', async () => {
+    test('a power cut interrupts the installation after the package is configured, while the unit is masked', async () => {
       etcd0.write(slowHook, 'DPkg::Post-Invoke { "touch /opt/unpacked; sleep 60"; };\n');
       const running = installEtcd(lab, 'etcd0');
       await until('the package is configured', 120_000, async () =>
@@ -119,7 +119,7 @@ function tell(lab: Lab): void {
       await etcd0.boot();
     });
 
-    test('its agent tidies up by itself: the mask goes when the service is disabled', async () => {
+    test('after the boot, the agent disables and unmasks the unit without an operator', async () => {
       await until('the mask is gone', 60_000, async () =>
         asExpected(await property(etcd0, 'etcd.service', 'UnitFileState'), 'disabled'),
       );
@@ -132,14 +132,14 @@ function tell(lab: Lab): void {
       expect(await etcd0.must('etcd', '--version')).toContain('etcd Version');
     });
 
-    test('etcd never ran: neither by the package nor by a boot', async () => {
+    test('neither the package nor the boot started etcd', async () => {
       expect(await etcd0.must('journalctl', '--no-pager', '-q', '-o', 'cat', '-t', 'etcd')).toBe('');
       expect((await etcd0.run('test', '-e', '/var/lib/etcd/default')).code).toBe(1);
     });
   });
 
-  describe('from a file over the link', () => {
-    test('two hosts at once; the power of one goes in the middle, and the other gets it', async () => {
+  describe('installation from a file', () => {
+    test('a power cut on one host during the upload does not affect the other host', async () => {
       archive = etcdArchive(runDir, '3.5.30');
       await etcdWanted(
         lab,
@@ -147,7 +147,7 @@ function tell(lab: Lab): void {
       );
       const part = etcd1.path(`${etcds}/incoming/${archive.sha256}.part`);
       const running = installEtcd(lab, 'etcd1', 'etcd2');
-      await until('some of the file', 30_000, async () =>
+      await until('a partial upload', 30_000, async () =>
         (statSync(part, { throwIfNoEntry: false })?.size ?? 0) > 2 * 1024 ** 2
           ? { value: true }
           : { notYet: 'nothing' },
@@ -164,7 +164,7 @@ function tell(lab: Lab): void {
       await listening(etcd1);
     });
 
-    test('the next run goes on, and ends with a whole etcd and an account for it', async () => {
+    test('a second run completes the installation and creates the etcd user', async () => {
       const { code, rows } = await installEtcd(lab, 'etcd1', 'etcd2');
       expect(code).toBe(0);
       expect(rows.map(({ result }) => result)).toEqual(['installed', 'present']);
@@ -178,8 +178,8 @@ function tell(lab: Lab): void {
     });
   });
 
-  describe('the bootstrap', () => {
-    test('gives the third host the file too, in place of its packaged etcd, and makes a cluster', async () => {
+  describe('bootstrap', () => {
+    test('installs the archive on the host with the packaged etcd, and creates the cluster', async () => {
       const { code, stderr } = await lab.coordinator(['bootstrap', '--yes', '--timeout', '60s'], {
         timeoutMs: 150_000,
       });
@@ -189,21 +189,21 @@ function tell(lab: Lab): void {
     });
 
     test.each(hostNames)(
-      '%s: etcd runs as etcd, from the file, whatever the unit was before',
+      "%s: the archive's binary runs as the etcd user, regardless of the existing unit",
       async (name) => {
         const host = lab.host(name);
         const pid = await mainPid(host, 'etcd');
         expect(await host.must('readlink', `/proc/${pid}/exe`)).toBe(`${etcds}/3.5.30/etcd`);
         expect(await host.must('stat', '-c', '%U', `/proc/${pid}`)).toBe('etcd');
         expect(await property(host, 'etcd.service', 'Type')).toBe('notify');
-        // The agent's own alone.
+        // Only the agent's hooks remain.
         const before = await property(host, 'etcd.service', 'ExecStartPre');
         for (const hook of before.split('\n'))
           expect(hook).toMatch(/^\{ path=\/bin\/sh ; .*\/run\/etcd-agent\//);
       },
     );
 
-    test('is still whole after a reboot of a host with a foreign unit', async () => {
+    test('the cluster is healthy after a reboot of a host with a handwritten unit', async () => {
       await etcd1.shutDown();
       await etcd1.boot();
       await healthy(lab);

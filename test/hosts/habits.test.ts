@@ -135,14 +135,14 @@ function tell(lab: Lab): void {
       'systemctl try-restart etcd',
       'systemctl stop etcd; systemctl start etcd',
       'dpkg -i /var/cache/apt/archives/etcd-server_*.deb',
-    ])('%s returns when the member runs', async (script) => {
+    ])('%s returns after the member is running again', async (script) => {
       await agents(verb);
       await hostByHost(script);
     });
   });
 
   describe('without the agent', () => {
-    test('a WAL that lacks its last record is refused, however often, until the right one is back', async () => {
+    test('every start is refused while the WAL lacks its last record, until the current WAL is restored', async () => {
       await stopAndRollBack(etcd1);
       const before = treeHash(etcd1.path(dataDir));
       for (let attempt = 0; attempt < 4; attempt++)
@@ -170,7 +170,7 @@ function tell(lab: Lab): void {
       await sh(etcd1, `rm ${dropIn}; systemctl daemon-reload`);
     });
 
-    test('a stop that the agent ordered allows no start until the agent is back', async () => {
+    test('after the agent has stopped etcd, a start is refused until the agent runs again', async () => {
       await callServices(etcd1, 'await services.stop(2_000);');
       await expectStartFails(etcd1, 'has not verified', 'systemctl start etcd-agent');
       await agents('start');

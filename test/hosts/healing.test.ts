@@ -1,7 +1,7 @@
 /**
- * The cluster heals itself on real hosts: systemd's own rules, real power cuts, the distribution's etcd. One story, while an
- * application writes through every member all the time: no write that was acknowledged is ever missing. What an agent
- * decides in which situation is told in its unit tests; here is what only a host with systemd can show.
+ * Tests self-healing with real systemd, power cuts and the distribution's etcd. The tests run in order while an
+ * application writes through every member, and no acknowledged write may be lost. They cover only behavior that needs
+ * systemd; the agent's unit tests cover its decisions.
  */
 import { existsSync, renameSync, rmSync, truncateSync } from 'node:fs';
 import { afterAll, afterEach, describe, expect, test } from 'vitest';
@@ -21,16 +21,18 @@ const copy = '/var/lib/etcd/copy';
 const clearance = '/run/etcd-agent/cleared';
 const permit = '/run/etcd-agent/may-start-empty';
 
-/** How long an etcd that was stopped by hand is left alone here; the default is a minute. */
+/** How long the agent leaves a manually stopped etcd down. The default is one minute. */
 const stoppedMs = 8_000;
-/** The default is ten seconds. An agent notices within five, and etcd needs some to start. */
+/** The default is ten seconds. An agent detects a hang within five, and etcd needs a few seconds to start. */
 const hangMs = 5_000;
-/** A repair takes two seconds on an idle machine, and an agent that has just started watches for five before it begins one. */
+/**
+ * A repair takes two seconds on an idle machine. A newly started agent observes for five seconds before it begins one.
+ */
 const repairMsMax = 60_000;
 
 await story(
   (host) => {
-    // As most hosts have it: a log that outlives a boot.
+    // A persistent journal, as on most hosts.
     host.write('/etc/systemd/journald.conf.d/lab.conf', '[Journal]\nStorage=persistent\n');
   },
   tell,
@@ -40,7 +42,7 @@ await story(
 function tell(lab: Lab): void {
   const [etcd0, etcd1, etcd2] = [lab.host('etcd0'), lab.host('etcd1'), lab.host('etcd2')];
   let application: Application;
-  /** Member ids by name, as the last part of the story left them. */
+  /** Member IDs by node name, as of the end of the previous test. */
   let ids: Record<string, string> = {};
   const tokens: string[] = [];
   afterEach(async ({ task }) => {
@@ -49,12 +51,12 @@ function tell(lab: Lab): void {
   });
   afterAll(() => application?.close());
 
-  /** Waits until all is well again, and holds the outcome against what must be so after every fault. */
+  /** Waits until the cluster is healthy, and checks the invariants that must hold after every fault. */
   async function healed(): Promise<void> {
     ids = await whole(lab);
     for (const host of lab.hosts) {
-      // The member is whole a moment before its agent has written that down.
-      await until(`the repair of ${host.name} is closed`, 60_000, async () => {
+      // The member becomes healthy shortly before its agent records the end of the repair.
+      await until(`the repair of ${host.name} is finished`, 60_000, async () => {
         const left = [host.path(repairFile), host.runPath(permit)].filter((path) => existsSync(path));
         return left.length === 0 ? { value: undefined } : { notYet: `${left}` };
       });
@@ -70,7 +72,7 @@ function tell(lab: Lab): void {
     );
   }
 
-  /** The member of the host was replaced, by this rule, and what etcd has now is etcd's. */
+  /** Expects that `rule` replaced the host's member, and that the etcd user owns the new data. */
   async function rejoined(host: Host, rule: string, before: string | undefined): Promise<void> {
     expect(before).toBeDefined();
     expect(ids[host.name]).not.toBe(before);
@@ -84,8 +86,8 @@ function tell(lab: Lab): void {
     );
   }
 
-  describe('a cluster at work', () => {
-    test('three agents bootstrap it, and an application writes through every member', async () => {
+  describe('a new cluster', () => {
+    test('three agents bootstrap a cluster that accepts writes through every member', async () => {
       for (const host of lab.hosts) await host.must('systemctl', 'enable', '--now', 'etcd-agent');
       await initialise(lab, {
         stopped: `${stoppedMs / 1000}s`,
@@ -104,7 +106,7 @@ function tell(lab: Lab): void {
     });
 
     test.each(hostNames)(
-      '%s: the drop-in has the start conditions, and nothing of another unit',
+      '%s: the drop-in has the start checks and resets the settings of the base unit',
       async (name) => {
         const dropIn = (await lab.host(name).must('systemctl', 'cat', 'etcd')).split(
           '/etc/systemd/system/etcd.service.d/zz-etcd-agent.conf',
@@ -115,7 +117,7 @@ function tell(lab: Lab): void {
           'StartLimitBurst=3',
           'ConditionPathExists=',
           'Type=notify',
-          // Whatever another unit has of these goes; ours of two of them come below.
+          // These reset the base unit's values. The agent's own values follow.
           ...[
             'ExecCondition=',
             'ExecStartPre=',
@@ -158,8 +160,8 @@ function tell(lab: Lab): void {
     );
   });
 
-  describe('etcd ends', () => {
-    test('killed: systemd starts it again at once, and no agent does anything', async () => {
+  describe('etcd exits or hangs', () => {
+    test('after SIGKILL, systemd restarts etcd and no agent intervenes', async () => {
       const [atMs, began] = [Date.now(), performance.now()];
       const before = ids;
       await kill(etcd1, 'etcd');
@@ -168,17 +170,17 @@ function tell(lab: Lab): void {
       await healed();
       expect(ids).toEqual(before);
       expect(await property(etcd1, 'etcd', 'NRestarts')).toBe('1');
-      // A snapshot may be due: the topology is the template's.
+      // The topology comes from the template, so a snapshot may be due.
       const acted = (await eventsSince(lab, atMs)).filter(
         ({ kind, rule }) => kind === 'decided' && rule !== 'snapshot',
       );
       expect(acted).toEqual([]);
     });
 
-    test('hanging: killed when its time is over, and started again by systemd, on its data', async () => {
+    test('a hung etcd is restarted on its existing data after the hang timeout', async () => {
       const before = ids;
       const pid = await mainPid(etcd1, 'etcd');
-      // So long it is left alone after a start.
+      // The agent does not restart etcd within `hangUptime` of a start.
       await until('etcd has run for a while', 60_000, async () => {
         const seconds = Number(await etcd1.must('ps', '-o', 'etimes=', '-p', pid));
         return seconds > 20 ? { value: seconds } : { notYet: `${seconds} s` };
@@ -197,7 +199,7 @@ function tell(lab: Lab): void {
       expect(acted[0]?.evidence?.silentMs).toBeGreaterThanOrEqual(hangMs);
     });
 
-    test('killed with an older copy in the place of its data: nobody starts it on that', async () => {
+    test('a member that is killed after its data is swapped for an older copy is replaced', async () => {
       const before = ids.etcd1!;
       await etcd1.must('cp', '-a', '--sparse=always', dataDir, copy);
       const copied = performance.now();
@@ -210,7 +212,7 @@ function tell(lab: Lab): void {
       await rejoined(etcd1, 'rejoinRolledBack', before);
     });
 
-    test('told to end by a signal: its agent looks at the disk and starts it, without waiting', async () => {
+    test('after SIGTERM, the agent restarts etcd without the manual stop delay', async () => {
       const atMs = Date.now();
       const before = ids;
       const pid = await mainPid(etcd1, 'etcd');
@@ -220,17 +222,17 @@ function tell(lab: Lab): void {
         `kill -TERM ${pid}; while kill -0 ${pid} 2>/dev/null; do sleep 0.02; done`,
       );
       const tookMs = await application.writesThrough(etcd1, performance.now(), 60_000);
-      measured('etcd ended by SIGTERM: from its end to a write through it', tookMs);
+      measured('etcd stopped by SIGTERM: from its exit to a write through it', tookMs);
       await healed();
       expect(await manualStopWaits(etcd1, atMs)).toEqual([]);
       expect(ids).toEqual(before);
     });
 
-    test('stopped by hand: said at once, started again after the waiting time', async () => {
+    test('a manual stop is reported, and etcd is restarted after the delay', async () => {
       const [atMs, began] = [Date.now(), performance.now()];
       await etcd2.must('systemctl', 'stop', 'etcd');
       const stoppedAtMs = performance.now();
-      // For later: the disk as it is now.
+      // A later test rolls the disk back to this copy.
       await etcd2.must('cp', '-a', '--sparse=always', dataDir, copy);
       const tookMs = await application.writesThrough(etcd2, stoppedAtMs, 60_000);
       measured('stopped etcd: from the stop to a write through it', tookMs);
@@ -240,7 +242,7 @@ function tell(lab: Lab): void {
       expect(await manualStopWaits(etcd2, atMs)).not.toEqual([]);
     });
 
-    test('disabled or masked by hand: left down for as long as that is so', async () => {
+    test('etcd stays down while its unit is disabled or masked', async () => {
       const down = async (word: string) => {
         await until(`explain says ${word}`, 60_000, async () => {
           const { stdout } = await lab.coordinator(['explain', 'etcd0']);
@@ -262,12 +264,12 @@ function tell(lab: Lab): void {
     });
   });
 
-  describe('the power fails', () => {
-    test('and an older disk comes back with it: etcd is not started on it, and nothing is forgotten', async () => {
+  describe('rollbacks and power cuts', () => {
+    test('a disk that is rolled back during a power cut is quarantined unchanged, and the member is replaced', async () => {
       const before = ids.etcd2!;
       const old = { hash: treeHash(etcd2.path(copy)), index: lastIndex(etcd2.path(walDir(copy))) };
-      // What was seen of a member is remembered a look or two later.
-      await until('a peer remembers that etcd2 has gone on', 40_000, async () => {
+      // A peer records a member's log index one or two polls later.
+      await until('a peer records the progress of etcd2', 40_000, async () => {
         const peer = (await healStatus(lab)).find(({ node }) => node === 'etcd0');
         const index = peer?.view.remembered.find(({ memberId }) => memberId === before)?.index ?? '0';
         return Number(index) > old.index ? { value: index } : { notYet: `${index}, the copy ${old.index}` };
@@ -280,34 +282,34 @@ function tell(lab: Lab): void {
       await healed();
       await rejoined(etcd2, 'rejoinRolledBack', before);
       const quarantine = await etcd2.must('sh', '-c', `ls -d ${dataDir}.quarantine-*`);
-      // An etcd that was started on it would have written to it.
+      // If etcd had started on the old data, it would have modified it.
       expect(treeHash(etcd2.path(quarantine))).toBe(old.hash);
     });
 
-    test('or somebody stops etcd, gives it an older disk and starts it at once: it is not started either', async () => {
+    test('a manual start on rolled-back data is refused, and the agent then replaces the member', async () => {
       const before = ids.etcd1!;
       await etcd1.must('sh', '-c', `systemctl stop etcd && cp -a --sparse=always ${dataDir} ${copy}`);
       await etcd1.must('systemctl', 'start', 'etcd');
       await application.writesThrough(etcd1, performance.now(), 60_000);
       const old = lastIndex(etcd1.path(walDir(copy)));
-      await until('a peer remembers that etcd1 has gone on', 40_000, async () => {
+      await until('a peer records the progress of etcd1', 40_000, async () => {
         const peer = (await healStatus(lab)).find(({ node }) => node === 'etcd0');
         const index = peer?.view.remembered.find(({ memberId }) => memberId === before)?.index ?? '0';
         return Number(index) > old ? { value: index } : { notYet: `${index}, the copy ${old}` };
       });
-      // No agent is there to see it.
+      // The agent is stopped, so it does not observe the swap.
       const swap = `systemctl stop etcd-agent etcd && rm -rf ${dataDir} && mv ${copy} ${dataDir}`;
       await etcd1.must('sh', '-c', swap);
       expect((await etcd1.run('systemctl', 'start', 'etcd')).code).toBe(1);
       const began = performance.now();
       await etcd1.must('systemctl', 'start', 'etcd-agent');
       const tookMs = await application.writesThrough(etcd1, began, repairMsMax);
-      measured('older disk put back by hand: from the start of the agent to a write through it', tookMs);
+      measured('manual rollback: from the start of the agent to a write through it', tookMs);
       await healed();
       await rejoined(etcd1, 'rejoinRolledBack', before);
     });
 
-    test('twice in the middle of a repair: the repair ends all the same, with one entry for each node', async () => {
+    test('a repair completes despite two power cuts', async () => {
       const before = ids.etcd1;
       const stages: string[] = [];
       await etcd1.must('sh', '-c', `kill -KILL ${await mainPid(etcd1, 'etcd')}; rm -rf ${dataDir}`);
@@ -326,8 +328,8 @@ function tell(lab: Lab): void {
     });
   });
 
-  describe('data is gone', () => {
-    test('wiped while etcd is dead: the member is replaced within seconds', async () => {
+  describe('data loss', () => {
+    test('a member that is killed and wiped is replaced', async () => {
       const before = ids.etcd1;
       const began = performance.now();
       await etcd1.must('sh', '-c', `kill -KILL ${await mainPid(etcd1, 'etcd')}; rm -rf ${dataDir}`);
@@ -337,7 +339,7 @@ function tell(lab: Lab): void {
       await rejoined(etcd1, 'rejoinDataGone', before);
     });
 
-    test('wiped on one host, the second without power, the third back from before: what was acknowledged stays', async () => {
+    test('no acknowledged write is lost if one member is wiped, one is off and the third is behind', async () => {
       const before = ids.etcd0;
       await etcd2.powerCut();
       const owed = application.count + 40;
@@ -347,7 +349,7 @@ function tell(lab: Lab): void {
       await etcd0.must('sh', '-c', `rm -rf ${dataDir}; kill -KILL ${await mainPid(etcd0, 'etcd')}`);
       await etcd1.powerCut();
       await etcd2.boot();
-      // An etcd that began anew here would make a quorum with etcd2, which lacks them.
+      // If etcd started empty here, it would form a quorum with etcd2, which lacks those writes.
       await new Promise((resolve) => setTimeout(resolve, 5_000));
       await expectRefused(etcd0);
       await etcd1.boot();
@@ -356,7 +358,7 @@ function tell(lab: Lab): void {
       await rejoined(etcd0, 'rejoinDataGone', before);
     });
 
-    test('wiped without an agent: neither systemd nor a person nor a boot starts etcd; the agent heals it', async () => {
+    test('without the agent, no restart, manual start or boot runs a wiped member; the agent then replaces it', async () => {
       const before = ids.etcd0;
       const down = async () => {
         await expectRefused(etcd0);
@@ -364,9 +366,9 @@ function tell(lab: Lab): void {
       };
       await etcd0.must('systemctl', 'disable', '--now', 'etcd-agent');
       await etcd0.must('rm', '-rf', dataDir);
-      // What it still holds open goes with it.
+      // Killing etcd also releases the deleted files that it has open.
       await kill(etcd0, 'etcd');
-      await until('systemd gives it up', 60_000, async () =>
+      await until('etcd.service fails', 60_000, async () =>
         asExpected(await property(etcd0, 'etcd', 'ActiveState'), 'failed'),
       );
       await down();
@@ -377,7 +379,7 @@ function tell(lab: Lab): void {
       await etcd0.boot();
       expect(await property(etcd0, 'etcd', 'UnitFileState')).toBe('enabled');
       await down();
-      // Whoever gives the clearance by hand is still refused.
+      // The start is refused even if the marker file is created manually.
       await etcd0.must(
         'sh',
         '-c',
@@ -394,8 +396,8 @@ function tell(lab: Lab): void {
     });
   });
 
-  describe('files are damaged', () => {
-    test('a WAL with flipped bytes: not started on what lies before them; the data is kept aside and the member replaced', async () => {
+  describe('damaged files', () => {
+    test('a member with a corrupt WAL is quarantined and replaced, and is not started on the valid prefix', async () => {
       const before = ids.etcd2;
       const [atMs, began] = [Date.now(), performance.now()];
       await etcd2.must('systemctl', 'stop', 'etcd');
@@ -412,30 +414,27 @@ function tell(lab: Lab): void {
       });
       expect(decided.filter(({ rule }) => rule === 'startEtcd')).toEqual([]);
       const quarantine = await etcd2.must('sh', '-c', `stat -c '%a %U:%G' ${dataDir}.quarantine-*`);
-      // The disk that was rolled back is kept too.
+      // The earlier quarantine of the rolled-back disk is kept too.
       expect(quarantine.split('\n')).toEqual(['700 etcd:etcd', '700 etcd:etcd']);
     });
 
-    test('a database cut to its beginning: etcd dies of a runtime fault, with the stacks of all goroutines, and is replaced', async () => {
+    test('a member whose database is truncated is replaced as corrupt', async () => {
       const before = ids.etcd2;
       const database = etcd2.path(`${dataDir}/member/snap/db`);
       const began = performance.now();
       const pid = await mainPid(etcd2, 'etcd');
       await etcd2.must('kill', '-STOP', `${pid}`);
-      // Both heads and one page: etcd reads several more at its start, however few are in use yet.
+      // Keeps both meta pages and one more. etcd reads several more at startup, however few are in use, and crashes
+      // with a runtime fault.
       truncateSync(database, 3 * 4096);
       await etcd2.must('kill', '-KILL', `${pid}`);
       const tookMs = await application.writesThrough(etcd2, performance.now(), repairMsMax);
-      measured(
-        'database cut to its beginning: to a write through it',
-        tookMs,
-        application.longestGapMs(began),
-      );
+      measured('truncated database: a write through it', tookMs, application.longestGapMs(began));
       await healed();
       await rejoined(etcd2, 'rejoinCorrupt', before);
     });
 
-    test("configuration management rewrites etcd.conf, the unit and a drop-in: all are reported, and the agent's settings win", async () => {
+    test("overwrites of etcd.conf, the unit and the drop-in are reported, and the agent's settings win", async () => {
       const rewritten = async () =>
         JSON.parse((await lab.coordinator(['status', '-o', 'json'])).stdout).rewrittenFiles;
       // The repairs and power cuts above must not have caused a report.
@@ -474,35 +473,35 @@ function tell(lab: Lab): void {
       expect((await etcd1.run('test', '-e', '/var/lib/etcd/other')).code).toBe(1);
     });
 
-    test('/etc/etcd lost: written again with its owners and modes, while etcd runs on', async () => {
+    test('a deleted /etc/etcd is recreated with its owners and modes, without restarting etcd', async () => {
       const listing = () => etcd0.must('sh', '-c', 'cd /etc/etcd && stat -c "%n %a %U:%G" . *');
       const [pid, files] = [await mainPid(etcd0, 'etcd'), await listing()];
-      // As an agent of another version has written them.
+      // Simulates drop-ins written by another agent version.
       const dropIns = '/etc/systemd/system/etcd.service.d';
       const texts = () => etcd0.must('sh', '-c', `cat ${dropIns}/*.conf`);
       const current = await texts();
       await etcd0.must('sh', '-c', `for each in ${dropIns}/*.conf; do echo '# older' >>$each; done`);
       await etcd0.must('rm', '-rf', '/etc/etcd');
       const began = performance.now();
-      await until('the files are there again', 30_000, async () => {
+      await until('the files are recreated', 30_000, async () => {
         const { stdout } = await etcd0.run('sh', '-c', 'cd /etc/etcd && stat -c "%n %a %U:%G" . *');
         return asExpected(stdout.trimEnd(), files);
       });
-      measured('/etc/etcd written again', Math.round(performance.now() - began));
-      // The unit's drop-ins as well, which is no reason to restart it.
+      measured('/etc/etcd recreated', Math.round(performance.now() - began));
+      // The drop-ins are rewritten too, which must not restart etcd.
       await until('the drop-ins are written', 60_000, async () => asExpected(await texts(), current));
       expect(await mainPid(etcd0, 'etcd')).toBe(pid);
-      // They are good: etcd starts with them.
+      // etcd must be able to start with the recreated files.
       await etcd0.must('systemctl', 'restart', 'etcd');
       await healed();
     });
   });
 
-  describe('hosts are switched off and on again', () => {
-    test('all at once, by a power cut: the first ones back wait and say for whom; with the last they serve', async () => {
+  describe('all hosts restart', () => {
+    test('after a power cut, the first agents report whom they wait for, and etcd serves once the last is back', async () => {
       const before = ids;
       const waits = async (host: Host, why: RegExp) => {
-        await until(`${host.name} says what it waits for`, 30_000, async () => {
+        await until(`${host.name} reports why it is waiting`, 30_000, async () => {
           const text = await property(host, 'etcd-agent', 'StatusText');
           const said = /waiting on startEtcd: waiting for the other agents(.*)$/.exec(text)?.[1] ?? '';
           return why.test(said) ? { value: text } : { notYet: text };
@@ -525,7 +524,7 @@ function tell(lab: Lab): void {
       expect(ids).toEqual(before);
     });
 
-    test('all, one after the other by their shutdown, and on in another order', async () => {
+    test('the members survive a clean shutdown and a boot in a different order', async () => {
       const before = ids;
       for (const host of [etcd0, etcd1, etcd2]) await host.shutDown();
       await etcd1.boot();
@@ -537,10 +536,10 @@ function tell(lab: Lab): void {
     });
   });
 
-  test.each(hostNames)('%s: no key and no token is in its journal or among its events', async (name) => {
+  test.each(hostNames)('%s: the journal and the events contain no private key or token', async (name) => {
     const host = lab.host(name);
     const log = await host.must('sh', '-c', 'journalctl -o cat --no-pager; cat /var/lib/etcd-agent/events*');
-    // The log is there, from before the first power cut.
+    // Confirms that the log reaches back to before the first power cut.
     expect(log).toContain('beginRepair');
     expect(log).not.toContain('PRIVATE KEY');
     const keys = await host.must('sh', '-c', 'cat $(grep -rl "PRIVATE KEY" /etc/etcd /var/lib/etcd-agent)');
@@ -550,14 +549,14 @@ function tell(lab: Lab): void {
   });
 }
 
-/** Puts the old copy of the data in the place of the data, as a snapshot of a virtual machine would. The host is off. */
+/** Replaces the data with the old copy, as reverting a VM snapshot would. The host must be off. */
 function rollBack(host: Host): void {
   rmSync(host.path(dataDir), { recursive: true });
   renameSync(host.path(copy), host.path(dataDir));
 }
 
-/** Not a limit: on a busy machine everything takes its time. */
+/** Only prints the duration. There is no limit, because the machine may be busy. */
 function measured(what: string, tookMs: number, gapMs?: number): void {
-  const gap = gapMs === undefined ? '' : `; longest without any write through anybody ${gapMs} ms`;
+  const gap = gapMs === undefined ? '' : `; longest pause of writes ${gapMs} ms`;
   process.stderr.write(`hosts: ${what}: ${tookMs} ms${gap}\n`);
 }

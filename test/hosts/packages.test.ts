@@ -1,8 +1,7 @@
 /**
- * The packages on hosts that have nothing else of ours, Node included: the .deb on two Debians, the .rpm by dnf
- * from a repository of files, where the agent then gets etcd by dnf too. One story, from the installation to the
- * purge. The host with dnf is a Debian that says it is an EL: what EL's own packages would provide is provided
- * there by a package without files, and Debian's files stand for theirs.
+ * Tests the packages from installation to purge, in order, on hosts without Node.js. Two Debian hosts use the .deb. The
+ * third installs the .rpm, and then etcd, with dnf from a local repository. That host is a Debian that identifies as
+ * EL: an empty package provides the capabilities of EL's base packages, and Debian's files stand in for theirs.
  */
 import { copyFileSync } from 'node:fs';
 import { basename } from 'node:path';
@@ -31,11 +30,11 @@ const equipment: Partial<Record<HostName, Equipment>> = {
   etcd2: { layers: ['dnf'], checkout: 'no' },
 };
 
-/** As the root file system's, which the other two hosts have: a cluster does not begin mixed. */
+/** Matches the etcd of the other two hosts, because a new cluster cannot mix versions. */
 const etcdVersion = '3.4.23';
 
 await story(
-  // What a host does not survive here is not told: dpkg need not wait for the disk at every file.
+  // These tests do not cut the power during dpkg, so it need not fsync every file.
   (host) => {
     host.write('/etc/dpkg/dpkg.cfg.d/lab', 'force-unsafe-io\n');
     if (host.name === 'etcd2') asEl8(host);
@@ -48,21 +47,21 @@ function tell(lab: Lab): void {
   const [etcd0, etcd1, etcd2] = [lab.host('etcd0'), lab.host('etcd1'), lab.host('etcd2')];
 
   describe('installation', () => {
-    test('no host has a Node, two have nothing of ours, one has no etcd and no account for it', async () => {
+    test('no host has Node.js, two have no agent, and one has no etcd binary or user', async () => {
       for (const host of lab.hosts) expect((await host.run('sh', '-c', 'command -v node')).code).not.toBe(0);
       for (const host of [etcd0, etcd2])
         expect((await host.run('test', '-e', '/usr/bin/etcd-agent')).code).toBe(1);
       expect((await etcd2.run('sh', '-c', 'command -v etcd || id etcd')).code).not.toBe(0);
     });
 
-    test('the .deb by apt-get: nothing is enabled or started, and the next command is said once', async () => {
+    test('apt-get installs the .deb without enabling or starting anything, and prints the next command once', async () => {
       const output = await aptInstall(etcd0, (await agentPackage()).deb);
       expect(output.split(nextCommand)).toHaveLength(2);
       await atRest(etcd0);
       expect(await etcd0.must('dpkg', '--verify', 'etcd-agent')).toBe('');
     });
 
-    test('the .rpm by dnf: the same, and it requires nothing that EL 8 does not have', async () => {
+    test('dnf installs the .rpm without enabling or starting anything, and needs nothing that EL 8 lacks', async () => {
       await publish(etcd2, (await agentPackage()).rpm, await coordinatorRpm());
       const output = await dnf(etcd2, 'install', 'etcd-agent');
       expect(output.split(nextCommand)).toHaveLength(2);
@@ -70,7 +69,7 @@ function tell(lab: Lab): void {
       expect(await etcd2.must('rpm', '--verify', '--nodeps', 'etcd-agent')).toBe('');
     });
 
-    test('the same agent, its manual page and its completion are on all hosts', async () => {
+    test('all hosts have the same agent version, the man page and shell completion', async () => {
       for (const host of lab.hosts) {
         expect(await host.must('etcd-agent', '--version')).toBe((await agentPackage()).version);
         await host.must('test', '-s', '/usr/share/man/man8/etcd-agent.8.gz');
@@ -78,7 +77,7 @@ function tell(lab: Lab): void {
       }
     });
 
-    test('the .rpm of the coordinator by dnf works, with its manual page and its completion', async () => {
+    test('dnf installs a working coordinator with its man page and shell completion', async () => {
       await dnf(etcd2, 'install', 'etcd-coordinator');
       expect(await etcd2.must('rpm', '--verify', '--nodeps', 'etcd-coordinator')).toBe('');
       await etcd2.must('systemctl', 'is-active', timer);
@@ -86,13 +85,13 @@ function tell(lab: Lab): void {
       expect(await etcd2.must('coordinator', '--version')).toBe(version);
       await etcd2.must('test', '-s', '/usr/share/man/man1/coordinator.1.gz');
       expect(await completed(etcd2, 'coordinator', 'boo')).toBe('bootstrap');
-      // A key of RSA takes a minute here.
+      // Generating RSA keys takes a minute here.
       const template =
         'coordinator template | sed "s/key: .*/key: { algo: ecdsa, size: 256 }/" >/root/cluster.yaml';
       await etcd2.must('sh', '-c', `${template} && coordinator init -f /root/cluster.yaml`);
     });
 
-    test('and its removal leaves what it keeps: the authorities, the topology', async () => {
+    test('removing the coordinator keeps the CAs and the topology', async () => {
       const kept = 'find /var/lib/etcd-coordinator -type f -exec sha256sum {} + | sort';
       const before = await etcd2.must('sh', '-c', kept);
       expect(before).toContain('/ca/etcd-root-ca-key.pem');
@@ -104,7 +103,7 @@ function tell(lab: Lab): void {
     });
   });
 
-  test('three agents, from two kinds of package, are enrolled', async () => {
+  test('three agents are enrolled, two from the .deb and one from the .rpm', async () => {
     await initialise(lab);
     for (const host of lab.hosts) {
       await host.must('systemctl', 'enable', '--now', 'etcd-agent');
@@ -113,8 +112,8 @@ function tell(lab: Lab): void {
     }
   });
 
-  describe('etcd by dnf', () => {
-    test('check says that it is dnf’s to install', async () => {
+  describe('etcd installation with dnf', () => {
+    test('check reports that bootstrap will install etcd with dnf', async () => {
       await etcdWanted(lab, '{ from: package }');
       const { findings } = await check(lab);
       const etcd = findings.filter((finding) => finding.check === 'etcd');
@@ -125,7 +124,7 @@ function tell(lab: Lab): void {
       ]);
     });
 
-    test('a host says that it does not reach its repositories, or that they have none', async () => {
+    test('fails with the reason if a repository is unreachable or none has etcd', async () => {
       const away = await withRepositoryAway(etcd2, () => installEtcd(lab, 'etcd2'));
       expect(away.code).not.toBe(0);
       expect(away.rows[0]!.message).toContain('cannot reach its repositories');
@@ -136,7 +135,7 @@ function tell(lab: Lab): void {
       expect(stderr).toContain('from: file');
     });
 
-    test('it is installed, and neither enabled nor started', async () => {
+    test('installs etcd without enabling or starting it', async () => {
       await publishEtcd(etcd2, etcdVersion);
       expect(await installEtcd(lab, 'etcd2')).toMatchObject({
         code: 0,
@@ -150,7 +149,7 @@ function tell(lab: Lab): void {
       expect(await etcd2.must('ls', '/var/lib/etcd')).toBe('');
     });
 
-    test('its unit will be taken over, says check, and the bootstrap does it', async () => {
+    test('check warns about the packaged unit, and bootstrap overrides it', async () => {
       expect(unitOf((await check(lab)).findings, 'etcd2')).toMatchObject({
         result: 'warn',
         message: expect.stringContaining('--name'),
@@ -166,8 +165,8 @@ function tell(lab: Lab): void {
     });
   });
 
-  describe('an upgrade', () => {
-    test('of the .deb over ssh restarts the agent and not etcd, and keeps what was configured', async () => {
+  describe('agent upgrade', () => {
+    test('a .deb upgrade over ssh restarts the agent but not etcd, and keeps the configuration', async () => {
       await ssh.makeOperator({});
       for (const host of [etcd0, etcd2]) {
         await ssh.startSshd(host);
@@ -179,12 +178,12 @@ function tell(lab: Lab): void {
       );
     });
 
-    test('of the .rpm by dnf, which has a newer one in its repository', async () => {
+    test('a dnf upgrade restarts the agent but not etcd, and keeps the configuration', async () => {
       await publish(etcd2, (await newerAgentPackage()).rpm);
       await upgraded(lab, etcd2, () => dnf(etcd2, 'upgrade', 'etcd-agent'));
     });
 
-    test('does not start an agent that somebody has stopped', async () => {
+    test('does not start a stopped agent', async () => {
       await etcd1.must('systemctl', 'stop', 'etcd-agent');
       const etcd = await mainPid(etcd1, 'etcd');
       await aptInstall(etcd1, (await newerAgentPackage()).deb);
@@ -195,8 +194,8 @@ function tell(lab: Lab): void {
     });
   });
 
-  describe('a removal', () => {
-    test('of the .deb leaves etcd running, with its data, certificates and unit', async () => {
+  describe('agent removal', () => {
+    test('removing the .deb leaves etcd running, with its configuration and certificates', async () => {
       const [etcd, conf] = [
         await mainPid(etcd0, 'etcd'),
         await etcd0.must('sh', '-c', 'sha256sum /etc/etcd/*'),
@@ -211,7 +210,7 @@ function tell(lab: Lab): void {
       await healthy(lab);
     });
 
-    test('after which etcd starts at a boot by itself, and never on an empty directory', async () => {
+    test('etcd then starts at boot without an agent, but never on a missing data directory', async () => {
       await etcd0.powerCut();
       await etcd0.boot();
       await healthy(lab);
@@ -221,7 +220,7 @@ function tell(lab: Lab): void {
       await healthy(lab);
     });
 
-    test('and an installation takes back: the agent is who it was, and clears the disk again', async () => {
+    test('reinstalling the .deb keeps the identity of the agent and restores disk verification', async () => {
       const etcd = await mainPid(etcd0, 'etcd');
       expect(await aptInstall(etcd0, (await agentPackage()).deb)).toContain(nextCommand);
       await etcd0.must('systemctl', 'enable', '--now', 'etcd-agent');
@@ -234,7 +233,7 @@ function tell(lab: Lab): void {
       expect(JSON.parse(stdout).rewrittenFiles).toEqual([]);
     });
 
-    test('of the .rpm keeps a configuration that was changed, and says how to remove the rest', async () => {
+    test('removing the .rpm keeps a modified configuration, and prints how to delete the remaining files', async () => {
       const etcd = await mainPid(etcd2, 'etcd');
       const output = await dnf(etcd2, 'remove', 'etcd-agent');
       expect(output).toContain('rm -rf /var/lib/etcd-agent /etc/etcd-agent');
@@ -255,7 +254,7 @@ function tell(lab: Lab): void {
       }
     });
 
-    test('of the .rpm is taken back over ssh, by dnf there, with a repository that is away', async () => {
+    test('install over ssh reinstalls the .rpm even if a repository is unreachable', async () => {
       const etcd = await mainPid(etcd2, 'etcd');
       const { rpm } = await agentPackage();
       await withRepositoryAway(etcd2, () => overSsh(lab, etcd2, rpm, 'installed'));
@@ -267,9 +266,9 @@ function tell(lab: Lab): void {
       expect(await mainPid(etcd2, 'etcd')).toBe(etcd);
     });
 
-    test('while etcd is held back keeps it so, and says how to start it all the same', async () => {
+    test('an unverified disk still blocks etcd after the removal, which prints a command to start it', async () => {
       await etcd1.must('systemctl', 'stop', 'etcd-agent', 'etcd');
-      // As after a reboot.
+      // Simulates a reboot.
       await etcd1.must('rm', '-f', '/run/etcd-agent/stop-mark');
       const output = await patient(etcd1, 'apt-get', 'remove', '-y', '-q', 'etcd-agent');
       expect((await etcd1.run('systemctl', 'start', 'etcd')).code).toBe(1);
@@ -279,8 +278,8 @@ function tell(lab: Lab): void {
     });
   });
 
-  test('a purge says what it removes and what it leaves, and etcd goes on', async () => {
-    // What somebody may want back: a snapshot that an agent took, and an etcd of somebody's own.
+  test('a purge reports what it removes and keeps, and etcd keeps running', async () => {
+    // Data that an operator may still need: an agent's snapshot and an unrelated etcd's WAL.
     const [snapshots, wal] = ['/var/lib/etcd-agent/snapshots', '/etc/etcd-agent/own/member/wal'];
     await etcd0.must('sh', '-c', `mkdir -p ${snapshots} && touch ${snapshots}/a.snapshot.db`);
     await etcd1.must('sh', '-c', `mkdir -p ${wal} && touch ${wal}/0.wal`);
@@ -308,7 +307,7 @@ function tell(lab: Lab): void {
   });
 }
 
-/** Installed and nothing more. */
+/** Expects the agent to be installed, but neither enabled nor started. */
 async function atRest(host: Host): Promise<void> {
   expect(await property(host, 'etcd-agent', 'LoadState')).toBe('loaded');
   expect(await property(host, 'etcd-agent', 'UnitFileState')).toBe('disabled');
@@ -318,7 +317,7 @@ async function atRest(host: Host): Promise<void> {
   await host.must('getent', 'passwd', 'etcd');
 }
 
-/** The agent, and nothing else. */
+/** Expects the agent's unit, files and process to be gone. */
 async function gone(host: Host): Promise<void> {
   expect(await property(host, 'etcd-agent', 'LoadState')).toBe('not-found');
   expect(
@@ -349,14 +348,14 @@ async function back(lab: Lab, name: HostName): Promise<void> {
   await until('the agent is back', 60_000, async () => agentSeen(lab, name));
 }
 
-/** Hosts have no route to anywhere, so all that it needs is there already. */
+/** The hosts are offline, so all dependencies must already be installed. */
 async function aptInstall(host: Host, deb: string): Promise<string> {
   const inHost = `/var/tmp/${basename(deb)}`;
   copyFileSync(deb, host.path(inHost));
   return patient(host, 'apt-get', 'install', '-y', '-q', '--allow-downgrades', inHost);
 }
 
-/** `coordinator install` with this package on one host, which ends in this result. */
+/** Runs `coordinator install` with this package on one host, and expects `result`. */
 async function overSsh(lab: Lab, { name }: Host, file: string, result: string): Promise<string> {
   const words = ['install', name, '--package', file, '--ssh-config', ssh.sshConfig, '-o', 'json'];
   const { stdout, stderr } = await lab.coordinator(words, { timeoutMs: packageMsMax });
@@ -365,7 +364,7 @@ async function overSsh(lab: Lab, { name }: Host, file: string, result: string): 
   return stderr;
 }
 
-/** What bash makes of the first word behind a command. */
+/** Returns bash's completion of the command's first argument. */
 function completed(host: Host, command: string, begun: string): Promise<string> {
   const source = `source /usr/share/bash-completion/completions/${command}`;
   const ask = `COMP_WORDS=(${command} ${begun}); COMP_CWORD=1; _${command.replaceAll('-', '_')}`;

@@ -1,6 +1,6 @@
 /**
- * PostgreSQL under Patroni, as Debian has them, with what `certs client` prints for it: with etcd's access control off, then on, and while the
- * CAs of the cluster are exchanged. One story.
+ * Runs Debian's PostgreSQL and Patroni with the settings that `certs client` prints: with etcd authentication disabled,
+ * then enabled, and during a CA rotation. The tests run in order.
  */
 import { copyFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -25,7 +25,7 @@ function tell(lab: Lab): void {
   const host = lab.hosts[0]!;
   let rows = 0;
 
-  /** Through all of a time after which Patroni gives up. */
+  /** Expects writes to succeed for longer than Patroni's TTL, after which it would demote PostgreSQL. */
   async function writesOn(): Promise<void> {
     const until = performance.now() + (ttlSeconds + 5) * 1_000;
     while (performance.now() < until) {
@@ -46,7 +46,7 @@ function tell(lab: Lab): void {
     });
   }
 
-  test('Patroni starts PostgreSQL with the settings and files that it is given', async () => {
+  test('Patroni starts PostgreSQL with the settings and files from certs client', async () => {
     await Promise.all(lab.hosts.map((each) => each.must('systemctl', 'enable', '--now', 'etcd-agent')));
     await initialise(lab, impatient);
     for (const each of lab.hosts) {
@@ -69,7 +69,7 @@ function tell(lab: Lab): void {
     await writesOn();
   });
 
-  test('access control is switched on only when etcd knows Patroni, and PostgreSQL goes on taking writes', async () => {
+  test('auth enable is refused until etcd has a user for Patroni, and PostgreSQL then stays writable', async () => {
     const refused = await lab.coordinator(['auth', 'enable', '--yes']);
     expect(refused.code).toBe(6);
     expect(refused.stderr).toContain('patroni: etcd has no user patroni');
@@ -82,7 +82,7 @@ function tell(lab: Lab): void {
     await writesOn();
   });
 
-  test('the CAs of the cluster are exchanged, and PostgreSQL goes on taking writes', async () => {
+  test('PostgreSQL stays writable during a CA rotation', async () => {
     const rotated = lab.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 180_000 });
     await writesOn();
     const { code, stderr } = await rotated;

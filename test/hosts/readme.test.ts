@@ -1,6 +1,6 @@
 /**
- * README.md, "On real hosts", replayed on bare hosts from its own code blocks, line by line as they stand there. What a reader
- * does beside them is done here as the text says it: the packages are put on the first host, the topology is edited.
+ * Replays the code blocks of "On real hosts" in README.md verbatim on bare hosts. The tests also perform the steps that
+ * its text describes: copying the packages to the first host and editing the topology.
  */
 import { copyFileSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -17,7 +17,7 @@ const section = readFileSync(join(checkout, 'README.md'), 'utf8')
   .find((text) => text.startsWith('On real hosts'))!;
 const blocks = [...section.matchAll(/^```\n([\s\S]*?)^```$/gm)].map(([, text]) => text!);
 
-/** Ends when the certificate of the first host is the third that the timer has made. */
+/** Exits once the timer has renewed the first host's certificate three times. */
 const renewals = `set -e
 coordinator topology >/root/short.yaml
 sed -i 's/^  expiry: .*//; s/^pki:$/pki:\\n  expiry: 8m\\n  caExpiry: 8760h/' /root/short.yaml
@@ -59,27 +59,27 @@ function tell(lab: Lab): void {
   };
   const withPackage = '--package etcd-agent_*.deb';
 
-  test('the section has the packages, the topology, and the commands that make the cluster', () => {
+  test('the section has code blocks that build the packages, print the topology and create the cluster', () => {
     expect(blocks).toHaveLength(3);
     expect(blocks[0]).toContain('npm run package');
     expect(blocks[1]).toContain('coordinator template');
     expect(blocks[2]).toContain('--converge');
   });
 
-  test('the hosts are bare: no Node, no agent, no etcd that runs', async () => {
+  test('the hosts have no Node.js, no agent and no running etcd', async () => {
     for (const host of lab.hosts) {
       expect((await host.run('sh', '-c', 'command -v node etcd-agent coordinator')).stdout).toBe('');
       expect((await host.run('systemctl', 'is-active', 'etcd')).stdout.trim()).toBe('inactive');
     }
   });
 
-  test('the operator of the first host has the packages there, and ssh to all of them', async () => {
+  test('the first host gets the packages and ssh access to all hosts', async () => {
     await equipOperator(lab, first);
   });
 
-  test('the coordinator is installed there and prints a topology, which is that of these hosts', async () => {
+  test('the second code block installs the coordinator and writes a topology', async () => {
     await replay(first, blocks[1]!);
-    // An operator may choose; RSA of 4096 bits would take this machine a minute.
+    // Generating 4096-bit RSA keys would take a minute here.
     const edit = 's/key: { algo: rsa, size: 4096 }/key: { algo: ecdsa, size: 256 }/';
     await first.must('sed', '-i', edit, '/root/cluster.yaml');
     expect(await first.must('cat', '/root/cluster.yaml')).toContain('ecdsa, size: 256 }');
@@ -92,7 +92,7 @@ function tell(lab: Lab): void {
     expect((await first.run('test', '-e', '/var/lib/etcd-coordinator/ca')).code).toBe(1);
   });
 
-  test('the commands end with a healthy cluster, as they say', async () => {
+  test('the third code block creates a healthy cluster', async () => {
     const shown = await replay(first, blocks[2]!);
     for (const { address } of lab.hosts.slice(0, 3))
       expect(shown).toContain(`https://${address}:2379 is healthy`);
@@ -137,7 +137,7 @@ function tell(lab: Lab): void {
     expect(await pids()).toEqual(before);
   });
 
-  test('and the cluster is back by itself after the power of every host was cut', async () => {
+  test('the cluster recovers without an operator after a power cut on all hosts', async () => {
     await Promise.all(lab.hosts.map((host) => host.powerCut()));
     await Promise.all(lab.hosts.map((host) => host.boot()));
     await first.must(
@@ -147,7 +147,7 @@ function tell(lab: Lab): void {
     );
   });
 
-  test('certificates that live a few minutes are renewed by the timer alone, and every client comes in', async () => {
+  test('the timer renews short-lived certificates, and health checks keep passing', async () => {
     const often = '[Timer]\nOnCalendar=\nOnCalendar=*:*:0/10\nRandomizedDelaySec=0\nAccuracySec=1s\n';
     first.write('/etc/systemd/system/etcd-coordinator-certs.timer.d/often.conf', often);
     first.write('/root/renewals.sh', renewals);
@@ -159,7 +159,7 @@ function tell(lab: Lab): void {
     expect(code, stdout + stderr).toBe(0);
   });
 
-  test('the commands of docs/upgrade.md that remove everything leave nothing on a host', async () => {
+  test('the removal commands in docs/upgrade.md leave no files and no etcd process on a host', async () => {
     const page = readFileSync(join(checkout, 'docs', 'upgrade.md'), 'utf8');
     const [, removal] = /^## Removing everything\n[\s\S]*?\n((?: {4}.*\n)+)/m.exec(page) ?? [];
     const last = lab.hosts.at(-1)!;
@@ -170,7 +170,7 @@ function tell(lab: Lab): void {
     expect(left.stdout).toBe('');
   });
 
-  test('a purge of the coordinator leaves the keys of the CAs, and says so', async () => {
+  test('purging the coordinator keeps the CA keys and reports that', async () => {
     // The renewal timer is still running, and it updates other files in this directory.
     const keys = 'sha256sum /var/lib/etcd-coordinator/ca/*-key.pem';
     const before = await first.must('sh', '-c', keys);

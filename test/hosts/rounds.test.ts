@@ -1,5 +1,5 @@
 /**
- * Five hosts: what only five can go through, then random rounds, one after the other, while an application writes through
+ * Runs the five-node scenarios and then rounds of random faults on five hosts, while an application writes through
  * every member. ETCD_AGENT_TEST_SEED and ETCD_AGENT_TEST_ROUNDS override the seed and the number of rounds.
  */
 import { afterAll, afterEach, test } from 'vitest';
@@ -29,7 +29,7 @@ function tell(lab: Lab): void {
   });
 
   test('five agents bootstrap a cluster', async () => {
-    told(`random rounds: seed ${seed}, ${count} of them`);
+    told(`random rounds: seed ${seed}, ${count} rounds`);
     await initialise(lab, impatient);
     world = await HostsWorld.start(lab);
   });

@@ -1,6 +1,6 @@
 /**
- * What can happen to a cluster, as the simulation runs it too, on real hosts that are set up as the runbook has them: its
- * addresses, its files for cfssl, its RSA keys, its timings. An application writes all the time, and loses nothing.
+ * Runs the simulation's fault scenarios on real hosts with the runbook's addresses, cfssl files, RSA keys and timings.
+ * An application writes continuously, and no acknowledged write may be lost.
  */
 import { copyFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -28,7 +28,7 @@ function tell(lab: Lab): void {
   let world: HostsWorld;
   afterAll(() => world?.close());
 
-  test("the runbook's topology, with its files for cfssl as they are, is bootstrapped", async () => {
+  test("the runbook's topology bootstraps with its unmodified cfssl files", async () => {
     await initialiseAsRunbook(lab, impatient);
     world = await HostsWorld.start(lab);
     for (const name of hostNames) {
@@ -38,8 +38,8 @@ function tell(lab: Lab): void {
     }
   });
 
-  describe('the coordinator is cut off', () => {
-    test('from all hosts: it says so, and a member whose data is gone is healed without it', async () => {
+  describe('a partitioned coordinator', () => {
+    test('status reports all agents as unreachable, and a wiped member is repaired without the coordinator', async () => {
       const struck = lab.host('etcd2');
       await world.round(
         async () => {
@@ -58,7 +58,7 @@ function tell(lab: Lab): void {
       );
     });
 
-    test('one way, from one host: its own etcd and the others do as before', async () => {
+    test('a one-way partition from one host makes only that agent unreachable, and replaces no member', async () => {
       await world.round(async () => {
         await cut(['etcd0'], ['coordinator'], { oneWay: true });
         expect(await connected(lab)).toEqual({ etcd0: false, etcd1: true, etcd2: true });
@@ -67,8 +67,8 @@ function tell(lab: Lab): void {
     });
   });
 
-  describe('a disk turns up twice', () => {
-    test('a clone that answers at another address starts no etcd, and nobody heeds it', async () => {
+  describe('a cloned disk', () => {
+    test('a clone at another address does not start etcd or affect the cluster', async () => {
       const etcd0 = lab.host('etcd0');
       const copy = join(runDir, 'copies', 'clone');
       mkdirSync(dirname(copy), { recursive: true });
@@ -78,7 +78,7 @@ function tell(lab: Lab): void {
       await world.round(async () => {
         await clone.boot();
         const log = () => clone.must('journalctl', '-u', 'etcd-agent', '-b', '-o', 'cat');
-        await until('its agent says why', 30_000, async () => {
+        await until('the clone logs wrongAddress', 30_000, async () => {
           const text = await log();
           return text.includes('wrongAddress') ? { value: text } : { notYet: text.slice(-500) };
         });
@@ -91,14 +91,14 @@ function tell(lab: Lab): void {
     });
   });
 
-  describe('a volume for the data', () => {
+  describe('a separate data volume', () => {
     const host = () => lab.host('etcd1');
     const accepted = async () => {
       await saysItWaits(lab, host(), /accept-disk/);
       expect(await lab.coordinator(['node', 'accept-disk', host().name])).toMatchObject({ code: 0 });
     };
 
-    test('that is new and small is filled by a rejoin once a person has accepted it', async () => {
+    test('a new, empty volume is used for a rejoin after the operator runs node accept-disk', async () => {
       await world.round(
         async () => {
           await newDisk(host(), 512);
@@ -108,10 +108,10 @@ function tell(lab: Lab): void {
       );
     });
 
-    test('is full: etcd ends, nobody is replaced for it, and with room again it goes on', async () => {
+    test('a full volume stops etcd, which resumes as the same member once space is freed', async () => {
       await world.round(async () => {
         await host().run('dd', 'if=/dev/zero', `of=${dataDir}/filler`, 'bs=1M');
-        await until('etcd gives up', 60_000, async () => {
+        await until('etcd.service fails', 60_000, async () => {
           const state = await property(host(), 'etcd', 'ActiveState');
           return state === 'failed' ? { value: state } : { notYet: state };
         });
@@ -120,7 +120,7 @@ function tell(lab: Lab): void {
       });
     });
 
-    test('is not there after a power cut: nothing is started in its place until a person has accepted that', async () => {
+    test('a volume that is missing after a power cut blocks the rejoin until node accept-disk', async () => {
       await world.round(
         async () => {
           await powerCut(host(), 0);
@@ -131,13 +131,13 @@ function tell(lab: Lab): void {
     });
   });
 
-  test('every agent is upgraded from package to package, one host after the other: no etcd is restarted', async () => {
+  test('a rolling upgrade of the agent package restarts no etcd and loses no write', async () => {
     const { deb, version } = await newerAgentPackage();
     const pids = (unit: string) => Promise.all(lab.hosts.map((host) => mainPid(host, unit)));
     const [agents, etcds] = [await pids('etcd-agent'), await pids('etcd')];
     const dropIn = '/etc/systemd/system/etcd.service.d/zz-etcd-agent.conf';
     const text = readFileSync(lab.host('etcd0').path(dropIn), 'utf8');
-    // As another version of the agent has written it.
+    // Simulates a drop-in written by another agent version.
     lab.host('etcd0').write(dropIn, `${text}LimitNOFILE=4096\n`);
     const busy = new Application(lab, { pauseMs: 20, prefix: 'upgrade/' });
     onTestFinished(() => busy.close());
@@ -150,7 +150,7 @@ function tell(lab: Lab): void {
         await listening(host);
       }
       for (const host of lab.hosts) await busy.writesThrough(host, performance.now(), 60_000);
-      told(`upgrade: ${busy.count} writes, the longest time without one ${busy.longestGapMs(beganMs)} ms`);
+      told(`upgrade: ${busy.count} writes, longest pause ${busy.longestGapMs(beganMs)} ms`);
     });
     for (const host of lab.hosts) expect(await busy.missingOn(host)).toEqual([]);
     expect(await pids('etcd')).toEqual(etcds);
@@ -163,7 +163,7 @@ function tell(lab: Lab): void {
   for (const each of here) test(each.name, () => runScenario(world, each));
 }
 
-/** `explain` of the host says something like this. */
+/** Waits until `explain` for the host matches the pattern. */
 async function saysItWaits(lab: Lab, host: Host, what: RegExp): Promise<void> {
   await until(`explain says ${what}`, 60_000, async () => {
     const { stdout } = await lab.coordinator(['explain', host.name]);

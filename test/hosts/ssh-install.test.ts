@@ -1,6 +1,6 @@
 /**
- * `coordinator install` over real sshd on three booted hosts, with everything that goes wrong there: etcd0 was made by hand, etcd1
- * is reached as an account with sudo, etcd2 through etcd0 only. One story, told in order.
+ * Tests `coordinator install` and its failures against real sshd on three hosts. etcd0 is installed manually, etcd1 is
+ * reached through an account with sudo, and etcd2 only through etcd0. The tests run in order.
  */
 import { copyFileSync, existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -32,7 +32,7 @@ interface Row {
 // Each host has this checkout, no agent, and no package lists.
 await story((host) => {
   rmSync(host.path('/usr/bin/etcd-agent'));
-  // As on a host that has never been online; reading them takes apt seconds.
+  // Simulates a host that has never been online. Reading the lists would take apt several seconds.
   rmSync(host.path('/var/lib/apt/lists'), { recursive: true });
 }, tell);
 
@@ -53,7 +53,7 @@ function tell(lab: Lab): void {
     } & Record<'etcd0' | 'etcd1' | 'etcd2', Row>;
   };
 
-  test('an operator has a key, a configuration with a jump host, and packages', async () => {
+  test('the operator has an ssh key, a configuration with a jump host, and a package', async () => {
     await initialise(lab);
     deb = await smallDeb('0.1.0');
     await ssh.makeOperator({ etcd1: 'User ann', etcd2: `ProxyJump ${hostAddresses.etcd0}` });
@@ -63,7 +63,7 @@ function tell(lab: Lab): void {
     await ssh.makeKnown(etcd0);
   });
 
-  test('without ssh: the three commands that --manual prints for a host, run there as they stand', async () => {
+  test('the three commands that --manual prints install the agent without ssh', async () => {
     const { code, stdout } = await lab.coordinator(['install', 'etcd0', '--manual', '--package', deb]);
     expect(code).toBe(0);
     const [first, second, third, ...more] = stdout
@@ -84,8 +84,8 @@ function tell(lab: Lab): void {
     await listening(etcd0);
   });
 
-  describe('what goes wrong on one host', () => {
-    test('a host whose key is not known and one without sshd are named; the third is installed all the same', async () => {
+  describe('failures on a single host', () => {
+    test('an unknown host key and a missing sshd are reported per host, and the third host succeeds', async () => {
       const seen = await install();
       expect(seen.code).toBe(7);
       expect(seen.etcd0).toMatchObject({
@@ -103,7 +103,7 @@ function tell(lab: Lab): void {
       await ssh.makeKnown(etcd2);
     });
 
-    test('a key that the host does not take', async () => {
+    test('a rejected key is reported as an authentication failure', async () => {
       const seen = await install('etcd1');
       expect(seen).toMatchObject({
         code: 7,
@@ -113,7 +113,7 @@ function tell(lab: Lab): void {
       await ssh.authorise(etcd1, 'ann');
     });
 
-    test('a sudo that wants a password is a refusal, before anything is copied', async () => {
+    test('install is refused before any copy if sudo requires a password', async () => {
       etcd1.write('/etc/sudoers.d/ann', 'ann ALL=(ALL) ALL\n');
       const seen = await install('etcd1');
       expect(seen).toMatchObject({
@@ -138,15 +138,15 @@ function tell(lab: Lab): void {
     expect((await etcd1.run('dpkg-query', '-W', 'etcd-agent')).code).not.toBe(0);
   });
 
-  describe('what is broken off', () => {
+  describe('interruptions', () => {
     const copying = (host: Host) =>
-      until('a copy is under way', 120_000, async () => {
+      until('a copy is in progress', 120_000, async () => {
         const rooms = await ssh.roomsOn(host);
         const copies = await ssh.processesOn(host, 'sftp-held');
         return rooms.length > 0 && copies.length > 0 ? { value: true } : { notYet: `${rooms} ${copies}` };
       });
 
-    test('a connection that is cut while the package is copied: one failure, and nothing stays there', async () => {
+    test('a connection that is lost during the copy fails the install and leaves no files on the host', async () => {
       await ssh.holdCopies(etcd1);
       const running = ssh.startCoordinator(lab, ['install', 'etcd1', ...options(deb)]);
       await copying(etcd1);
@@ -158,7 +158,7 @@ function tell(lab: Lab): void {
       expect(await ssh.roomsOn(etcd1)).toEqual([]);
     });
 
-    test('a coordinator that is killed leaves a directory, which the next run removes', async () => {
+    test('a killed coordinator leaves an upload directory, which the next run removes', async () => {
       const running = ssh.startCoordinator(lab, ['install', 'etcd1', ...options(deb)]);
       await copying(etcd1);
       running.kill('SIGKILL');
@@ -166,8 +166,8 @@ function tell(lab: Lab): void {
       const [left] = await ssh.roomsOn(etcd1);
       const itsCopies = await ssh.processesOn(etcd1, 'sftp-held');
       const next = ssh.startCoordinator(lab, ['install', 'etcd1', ...options(deb)]);
-      // Copying, it has heard of its room.
-      await until('the next run copies into a room of its own', 120_000, async () => {
+      // Once the copy has started, the coordinator knows its upload directory.
+      await until('the next run copies into its own upload directory', 120_000, async () => {
         const rooms = await ssh.roomsOn(etcd1);
         const copies = (await ssh.processesOn(etcd1, 'sftp-held')).filter(
           (each) => !itsCopies.includes(each),
@@ -183,7 +183,7 @@ function tell(lab: Lab): void {
       await ssh.letCopiesGo(etcd1);
     });
 
-    test('a coordinator that is killed while the package manager works: that ends its work, and tidies up', async () => {
+    test('if the coordinator is killed while the package manager runs, the host finishes and cleans up', async () => {
       await etcd1.must('touch', holdPackages);
       const running = ssh.startCoordinator(lab, ['install', 'etcd1', ...options(deb)]);
       await until('the package is unpacked', 120_000, async () => {
@@ -194,7 +194,7 @@ function tell(lab: Lab): void {
       await running.ended;
       await ssh.cutConnections(etcd1, 'ann');
       await etcd1.must('rm', holdPackages);
-      await until('the package is there, and nothing else', 120_000, async () => {
+      await until('the package is installed and the upload is removed', 120_000, async () => {
         const { stdout } = await etcd1.run('dpkg', '--status', 'etcd-agent');
         const rooms = await ssh.roomsOn(etcd1);
         const whole = stdout.includes('install ok installed') && rooms.length === 0;
@@ -203,10 +203,10 @@ function tell(lab: Lab): void {
     });
   });
 
-  describe('and again', () => {
+  describe('a repeated install', () => {
     let token = '';
 
-    test('it continues where it stopped on each host: one is left alone, one lacks the token, one lacks everything', async () => {
+    test('runs only the steps that each host still needs', async () => {
       token = (await lab.coordinator(['token', 'etcd2'])).stdout.trim();
       const seen = await install();
       expect(seen.stderr).not.toContain('error:');
@@ -233,7 +233,7 @@ function tell(lab: Lab): void {
       expect(log).not.toContain('from 192.168.124.1 ');
     });
 
-    test('a token that was out is the one that was placed, is used up, and stands in no log', async () => {
+    test('an already issued token is reused, consumed and never logged', async () => {
       expect(readdirSync(join(lab.stateDir, 'tokens'))).toEqual([]);
       for (const host of lab.hosts) {
         const log = await host.must('journalctl', '-o', 'verbose', '--all');
@@ -254,12 +254,12 @@ function tell(lab: Lab): void {
           entries.find((each) => each.operation === operation && each.step === 'install on etcd1'),
         )
         .map((end) => end?.outcome ?? 'unfinished');
-      // The two that were killed have no end.
+      // The two killed runs have no final audit entry.
       const broken = ['failed', 'unfinished', 'failed', 'unfinished'];
       expect(installs).toEqual(['failed', 'failed', 'refused', ...broken, 'ok']);
     });
 
-    test('once more is quick and changes nothing', async () => {
+    test('changes nothing once all hosts are installed', async () => {
       const seen = await install();
       expect(seen.code).toBe(0);
       for (const row of [seen.etcd0, seen.etcd1, seen.etcd2]) {
@@ -268,12 +268,12 @@ function tell(lab: Lab): void {
     });
   });
 
-  describe('an upgrade', () => {
-    test('begins with a cluster that was made of these agents', async () => {
+  describe('agent upgrade', () => {
+    test('the installed agents bootstrap a cluster', async () => {
       expect(await lab.coordinator(['bootstrap', '--yes'])).toMatchObject({ code: 0 });
     });
 
-    test('from a repository and from a file restarts the agents, and no etcd', async () => {
+    test('an upgrade from a repository or a file restarts the agents but not etcd', async () => {
       const pids = (unit: string) => Promise.all(lab.hosts.map((host) => mainPid(host, unit)));
       const [agents, etcds] = [await pids('etcd-agent'), await pids('etcd')];
       deb = await smallDeb('0.1.1');
@@ -292,7 +292,7 @@ function tell(lab: Lab): void {
       await healthy(lab);
     });
 
-    test('back to an older version is refused', async () => {
+    test('a downgrade is refused', async () => {
       deb = await smallDeb('0.1.0');
       const seen = await install('etcd1');
       expect(seen).toMatchObject({
@@ -302,7 +302,7 @@ function tell(lab: Lab): void {
     });
   });
 
-  test('the developer’s own ssh files are as they were', () => {
+  test("the developer's ssh files are unchanged", () => {
     expect(developersFiles()).toEqual(before);
   });
 }

@@ -1,6 +1,6 @@
 /**
- * The product on real hosts: three booted Debians with systemd, the distribution's etcd, the agent as a service. One
- * story, told in order: before, during and after a bootstrap. How hosts heal is another story: healing.test.ts.
+ * Tests the agent as a systemd service on three Debian hosts with the distribution's etcd, before, during and after a
+ * bootstrap. The tests run in order. healing.test.ts covers self-healing.
  */
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -24,11 +24,11 @@ const override = '/etc/systemd/system/etcd.service.d/override.conf';
 const verifyAndStart = "writeFileSync('/run/etcd-agent/cleared', ''); await services.start();";
 const centosUnit = readFileSync(join(import.meta.dirname, 'testdata', 'centos7-etcd.service'), 'utf8');
 
-// All have Debian's etcd package. On etcd0 an operator has given its etcd.service a flag the way Debian means it; etcd1 has
-// a unit that passes flags by itself; etcd2 has none, as with an etcd from a tarball, and what it might have is masked.
+// All hosts have Debian's etcd package. etcd0 passes a flag through /etc/default/etcd, and etcd1 has a unit with its
+// own flags. etcd2 has no unit, as with an etcd from a tarball, and the unit name is masked.
 await story(
   (host) => {
-    // As a host has it whose package manager needs a proxy. Nobody listens there.
+    // Simulates a host whose package manager needs a proxy. The proxy's port is closed.
     host.write(
       '/etc/systemd/system.conf.d/proxy.conf',
       `[Manager]\nDefaultEnvironment=HTTPS_PROXY=${proxy}\n`,
@@ -57,10 +57,10 @@ function tell(lab: Lab): void {
     });
 
     test.each([
-      ['a setting that there is not', 'listne: 0.0.0.0:2400', 'listne'],
-      ['etcd without systemd, which is for containers', 'serviceManager: process', 'serviceManager'],
+      ['an unknown setting', 'listne: 0.0.0.0:2400', 'listne'],
+      ['the container-only process manager', 'serviceManager: process', 'serviceManager'],
     ])(
-      'a configuration with %s stops the service, once, with the reason in its log',
+      'a configuration with %s fails the service without a restart, and logs the reason',
       async (_what, line, reason) => {
         etcd0.write('/etc/etcd-agent/agent.yaml', `${line}\n`);
         await etcd0.must('systemctl', 'reset-failed', 'etcd-agent');
@@ -76,7 +76,7 @@ function tell(lab: Lab): void {
       },
     );
 
-    test('check enrols the three agents by their tokens and names what is wrong with each etcd.service', async () => {
+    test('check enrolls the three agents with their tokens and reports the problems of each etcd.service', async () => {
       await initialise(lab);
       for (const host of lab.hosts) {
         await listening(host);
@@ -99,7 +99,7 @@ function tell(lab: Lab): void {
       expect(code).toBe(6);
     });
 
-    test("check names a directory that is closed to etcd's account, and the command that opens it", async () => {
+    test('check reports a directory that the etcd user cannot access, and its command fixes that', async () => {
       await etcd2.must('sh', '-c', 'chown root:root /var/lib/etcd && chmod 700 /var/lib/etcd');
       const accountOf = async () =>
         (await check(lab)).findings.find((each) => each.node === 'etcd2' && each.check === 'account');
@@ -107,11 +107,11 @@ function tell(lab: Lab): void {
       expect(found).toMatchObject({ result: 'fail', next: 'on etcd2: chmod a+x /var/lib/etcd' });
       await etcd2.must('sh', '-c', found!.next!.replace('on etcd2: ', ''));
       expect(await accountOf()).toMatchObject({ result: 'ok' });
-      // As the package has it: other etcds make their data directories in it.
+      // Restores the package's owner and mode, because later tests create data directories here.
       await etcd2.must('sh', '-c', 'chown etcd:etcd /var/lib/etcd && chmod 755 /var/lib/etcd');
     });
 
-    test('one host never sees the processes of another', async () => {
+    test('the control group of an agent contains no process from another host', async () => {
       for (const host of lab.hosts) {
         const pids = await host.must('cat', '/sys/fs/cgroup/system.slice/etcd-agent.service/cgroup.procs');
         expect(pids.split('\n')).toContain(await mainPid(host, 'etcd-agent'));
@@ -120,7 +120,7 @@ function tell(lab: Lab): void {
       }
     });
 
-    test('bootstrap refuses while one etcd.service is masked, and leaves every host as it was', async () => {
+    test('bootstrap is refused while an etcd.service is masked, and changes no host', async () => {
       const { code, stderr } = await lab.coordinator(['bootstrap', '--yes']);
       expect(stderr).toContain('masked');
       expect(code).toBe(6);
@@ -131,7 +131,7 @@ function tell(lab: Lab): void {
       await etcd2.must('systemctl', 'unmask', 'etcd.service');
     });
 
-    test('check refuses a host on which the etcd of the distribution already runs', async () => {
+    test("check fails on a host where the distribution's etcd is already running", async () => {
       await etcd0.must('systemctl', 'start', 'etcd.service');
       const { code, findings } = await check(lab);
       expect(unitOf(findings, 'etcd0')).toMatchObject({
@@ -188,7 +188,7 @@ function tell(lab: Lab): void {
       await etcd2.must('chmod', '755', hanging);
       await useBinary(etcd2, hanging);
       const running = dryRun();
-      const pid = await until('the throwaway runs', 60_000, async () => {
+      const pid = await until('the rehearsal etcd runs', 60_000, async () => {
         const [unit] = (await etcd2.must('sh', '-c', units)).split(' ');
         const value = unit ? await mainPid(etcd2, unit).catch(() => '0') : '0';
         const { stdout } = await etcd2.run('cat', `/proc/${value}/comm`);
@@ -207,8 +207,8 @@ function tell(lab: Lab): void {
     });
   });
 
-  describe('the bootstrap', () => {
-    test('check names what a drop-in of an operator sets in vain, and the proxy that etcd does not use', async () => {
+  describe('bootstrap', () => {
+    test('check reports an ineffective variable in a custom drop-in, and a proxy that etcd does not use', async () => {
       etcd0.write(override, '[Service]\nEnvironment=GOMAXPROCS=3 ETCD_NAME=other\n');
       await etcd0.must('systemctl', 'daemon-reload');
       const environment = (await check(lab)).findings.filter((each) => each.check === 'environment');
@@ -219,13 +219,13 @@ function tell(lab: Lab): void {
       ]);
     });
 
-    test('makes three healthy members, though systemd gives a proxy to every service', async () => {
+    test('creates three healthy members even though systemd sets a proxy for every service', async () => {
       const output = await lab.coordinator(['bootstrap', '--yes']);
       expect(output).toMatchObject({ code: 0 });
       await healthy(lab);
     });
 
-    test('etcd gets what an operator set beside its configuration, and no proxy', async () => {
+    test('etcd gets additional variables from a custom drop-in, but no proxy', async () => {
       const running = await etcd0.must(
         'sh',
         '-c',
@@ -237,47 +237,55 @@ function tell(lab: Lab): void {
       await etcd0.must('systemctl', 'daemon-reload');
     });
 
-    test.each(hostNames)('%s: the drop-in alone says how etcd is run', async (name) => {
-      const host = lab.host(name);
-      const started = await host.must('systemctl', 'show', '-p', 'ExecStart', '--value', 'etcd.service');
-      expect(started.match(/argv\[\]=[^;]*/g)).toEqual(['argv[]=/usr/bin/etcd ']);
-      expect(await property(host, 'etcd.service', 'Environment')).toBe('');
-      expect(await property(host, 'etcd.service', 'EnvironmentFiles')).toBe(
-        '/etc/etcd/etcd.conf (ignore_errors=no)',
-      );
-      expect(await property(host, 'etcd.service', 'DropInPaths')).toContain(
-        '/etcd.service.d/zz-etcd-agent.conf',
-      );
-      expect(await property(host, 'etcd.service', 'NeedDaemonReload')).toBe('no');
-      expect(await property(host, 'etcd.service', 'UnitFileState')).toBe('enabled');
-      expect(await host.must('systemctl', 'cat', 'etcd.service')).toContain('# BEGIN disk verification');
-    });
+    test.each(hostNames)(
+      "%s: only the agent's drop-in determines etcd's command and environment",
+      async (name) => {
+        const host = lab.host(name);
+        const started = await host.must('systemctl', 'show', '-p', 'ExecStart', '--value', 'etcd.service');
+        expect(started.match(/argv\[\]=[^;]*/g)).toEqual(['argv[]=/usr/bin/etcd ']);
+        expect(await property(host, 'etcd.service', 'Environment')).toBe('');
+        expect(await property(host, 'etcd.service', 'EnvironmentFiles')).toBe(
+          '/etc/etcd/etcd.conf (ignore_errors=no)',
+        );
+        expect(await property(host, 'etcd.service', 'DropInPaths')).toContain(
+          '/etcd.service.d/zz-etcd-agent.conf',
+        );
+        expect(await property(host, 'etcd.service', 'NeedDaemonReload')).toBe('no');
+        expect(await property(host, 'etcd.service', 'UnitFileState')).toBe('enabled');
+        expect(await host.must('systemctl', 'cat', 'etcd.service')).toContain('# BEGIN disk verification');
+      },
+    );
 
-    test.each(hostNames)('%s: agent and etcd are locked in, each as far as it can work', async (name) => {
-      const host = lab.host(name);
-      const exposure = async (unit: string) => {
-        const { stdout } = await host.run('systemd-analyze', 'security', '--no-pager', unit);
-        const score = /Overall exposure level for \S+: (\d+\.\d)/.exec(stdout)?.[1];
-        process.stderr.write(`hosts: ${name}: exposure of ${unit} as systemd-analyze judges it: ${score}\n`);
-        return Number(score);
-      };
-      expect(await exposure('etcd-agent.service')).toBeLessThanOrEqual(3);
-      expect(await exposure('etcd.service')).toBeLessThanOrEqual(4);
-      // Nothing in any file of theirs is unknown to systemd, or lost on it.
-      const verified = await host.run(
-        'systemd-analyze',
-        'verify',
-        '--man=no',
-        'etcd-agent.service',
-        'etcd.service',
-      );
-      expect(verified).toMatchObject({ code: 0, stderr: expect.not.stringMatching(/etcd/) });
-      const loaded = await host.must('journalctl', '--no-pager', '-o', 'cat', '_PID=1');
-      expect(loaded.split('\n').filter((line) => /etcd.*(ignoring|Unknown)/.test(line))).toEqual([]);
-    });
+    test.each(hostNames)(
+      '%s: both units are valid and within their systemd-analyze exposure limits',
+      async (name) => {
+        const host = lab.host(name);
+        const exposure = async (unit: string) => {
+          const { stdout } = await host.run('systemd-analyze', 'security', '--no-pager', unit);
+          const score = /Overall exposure level for \S+: (\d+\.\d)/.exec(stdout)?.[1];
+          process.stderr.write(
+            `hosts: ${name}: exposure of ${unit} according to systemd-analyze: ${score}\n`,
+          );
+          return Number(score);
+        };
+        expect(await exposure('etcd-agent.service')).toBeLessThanOrEqual(3);
+        expect(await exposure('etcd.service')).toBeLessThanOrEqual(4);
+        // systemd must not reject or ignore any setting in these units.
+        const verified = await host.run(
+          'systemd-analyze',
+          'verify',
+          '--man=no',
+          'etcd-agent.service',
+          'etcd.service',
+        );
+        expect(verified).toMatchObject({ code: 0, stderr: expect.not.stringMatching(/etcd/) });
+        const loaded = await host.must('journalctl', '--no-pager', '-o', 'cat', '_PID=1');
+        expect(loaded.split('\n').filter((line) => /etcd.*(ignoring|Unknown)/.test(line))).toEqual([]);
+      },
+    );
 
     test.each(etcdVersions.filter((version) => !['3.4.23', '3.5.37'].includes(version)))(
-      'etcd %s works in the sandbox as well as that of the distribution',
+      'etcd %s writes, defragments and restarts in the sandbox',
       async (version) => {
         const [unit, directory] = [`etcd-${version}`, `${checkoutInHost}/.cache/etcd/${version}`];
         const [client, peer] = ['http://127.0.0.1:1379', 'http://127.0.0.1:1380'];
@@ -296,7 +304,7 @@ function tell(lab: Lab): void {
           ...['sh', '-c'],
           `mkdir ${units}/${unit}.service.d && cp ${units}/etcd.service.d/00-* ${units}/${unit}.service.d/`,
         );
-        // What is above it is root's here.
+        // The etcd user may not be able to write to the parent directory.
         await etcd2.must('install', '-d', '-o', 'etcd', '-m', '700', `/var/lib/etcd/${version}`);
         await etcd2.must('systemctl', 'daemon-reload');
         const etcdctl = (words: string) =>
@@ -319,26 +327,29 @@ function tell(lab: Lab): void {
       },
     );
 
-    test.each(hostNames)('%s: etcd runs as the user etcd, and keys are for its group only', async (name) => {
-      const host = lab.host(name);
-      expect(await host.must('stat', '-c', '%U', `/proc/${await mainPid(host, 'etcd')}`)).toBe('etcd');
-      const modes = await host.must('sh', '-c', 'cd /etc/etcd && stat -c "%n %a %U:%G" . *');
-      expect(modes.split('\n')).toEqual(
-        expect.arrayContaining([
-          '. 750 root:etcd',
-          'etcd-key.pem 640 root:etcd',
-          'peer-key.pem 640 root:etcd',
-        ]),
-      );
-      expect(await host.must('stat', '-c', '%a %U', dataDir)).toBe('700 etcd');
-      expect(await host.must('stat', '-c', '%a %U', '/var/lib/etcd-agent')).toBe('700 root');
-    });
-
     test.each(hostNames)(
-      '%s: etcd.conf says existing and the permit to start empty is gone',
+      '%s: etcd runs as the etcd user, and only root and its group can read the keys',
       async (name) => {
         const host = lab.host(name);
-        await until('etcd.conf is flipped', 10_000, async () => {
+        expect(await host.must('stat', '-c', '%U', `/proc/${await mainPid(host, 'etcd')}`)).toBe('etcd');
+        const modes = await host.must('sh', '-c', 'cd /etc/etcd && stat -c "%n %a %U:%G" . *');
+        expect(modes.split('\n')).toEqual(
+          expect.arrayContaining([
+            '. 750 root:etcd',
+            'etcd-key.pem 640 root:etcd',
+            'peer-key.pem 640 root:etcd',
+          ]),
+        );
+        expect(await host.must('stat', '-c', '%a %U', dataDir)).toBe('700 etcd');
+        expect(await host.must('stat', '-c', '%a %U', '/var/lib/etcd-agent')).toBe('700 root');
+      },
+    );
+
+    test.each(hostNames)(
+      '%s: the initial cluster state is existing, and the first-start permit is removed',
+      async (name) => {
+        const host = lab.host(name);
+        await until('the initial cluster state is existing', 10_000, async () => {
           const conf = await host.must('cat', '/etc/etcd/etcd.conf');
           return asExpected(/^ETCD_INITIAL_CLUSTER_STATE="?(\w+)/m.exec(conf)?.[1] ?? conf, 'existing');
         });
@@ -347,13 +358,13 @@ function tell(lab: Lab): void {
     );
   });
 
-  test('healing is paused: what follows takes data and processes away and brings them back by hand', async () => {
+  test('healing is paused, so that the next tests can remove and restore data and processes manually', async () => {
     const words = ['heal', 'pause', '--for', '1h', '--reason', 'tests of systemd alone'];
     expect(await lab.coordinator(words)).toMatchObject({ code: 0 });
   });
 
-  describe('rule one: nobody starts etcd on an empty data dir', () => {
-    test('an operator’s start fails, and it starts again once the data is back', async () => {
+  describe('etcd never starts on a missing data directory', () => {
+    test('a manual start fails, and succeeds once the data is restored', async () => {
       await etcd2.must('systemctl', 'stop', 'etcd');
       await etcd2.must('mv', dataDir, `${dataDir}.away`);
       expect((await etcd2.run('systemctl', 'start', 'etcd')).code).toBe(1);
@@ -364,10 +375,10 @@ function tell(lab: Lab): void {
       await healthy(lab);
     });
 
-    test('systemd itself, when etcd dies and its data is gone, does not start it either', async () => {
+    test('systemd does not restart a killed etcd whose data is missing', async () => {
       await etcd2.must('mv', dataDir, `${dataDir}.away`);
       await kill(etcd2, 'etcd');
-      await until('systemd gives it up', 60_000, async () =>
+      await until('etcd.service fails', 60_000, async () =>
         asExpected(await property(etcd2, 'etcd', 'ActiveState'), 'failed'),
       );
       await expectRefused(etcd2);
@@ -378,12 +389,12 @@ function tell(lab: Lab): void {
     });
   });
 
-  describe('the systemd adapter, called on a host', () => {
-    test('whose agent rests meanwhile: after a stop it would look at the disk before any start', async () => {
+  describe('the systemd adapter on a real host', () => {
+    test('the agent is stopped, so that it does not interfere with the next tests', async () => {
       await etcd2.must('systemctl', 'stop', 'etcd-agent');
     });
 
-    test('ends etcd politely, knows that it was a stop, and starts it again', async () => {
+    test('stops etcd gracefully, reports a clean stop, and starts it again', async () => {
       const states = await callServices(
         etcd2,
         `await see('running');
@@ -405,8 +416,8 @@ function tell(lab: Lab): void {
       await healthy(lab);
     });
 
-    test('kills an etcd that does not end by the deadline, and says that it was killed', async () => {
-      // A signal that etcd takes no notice of.
+    test('kills an etcd that does not exit by the deadline, and reports the signal', async () => {
+      // etcd ignores this signal.
       etcd2.write(deafDropIn, '[Service]\nKillSignal=SIGWINCH\n');
       await etcd2.must('systemctl', 'daemon-reload');
       const states = await callServices(etcd2, `await services.stop(500); await see('killed');`);
@@ -423,14 +434,14 @@ function tell(lab: Lab): void {
       await healthy(lab);
     });
 
-    test('finds an etcd that ended three times within a minute failed, knows its last words, and starts it', async () => {
+    test('reports an etcd that hit the start limit as failed, reads its log tail, and can start it again', async () => {
       etcd2.write(
         brokenDropIn,
         '[Service]\nExecStart=\nExecStart=/bin/sh -c "echo no space left >&2; exit 7"\n',
       );
       await etcd2.must('systemctl', 'daemon-reload');
       await kill(etcd2, 'etcd');
-      await until('systemd gives it up', 60_000, async () =>
+      await until('etcd.service fails', 60_000, async () =>
         asExpected(await property(etcd2, 'etcd', 'ActiveState'), 'failed'),
       );
       const seen = await callServices(
@@ -440,7 +451,7 @@ function tell(lab: Lab): void {
       expect(seen.state).toMatchObject({
         kind: 'failed',
         lastExit: { kind: 'exited', code: 7 },
-        // The kill, and the three tries.
+        // The kill and the three restart attempts.
         exitsInARow: 4,
       });
       expect(seen.words).toContain('no space left');
@@ -449,7 +460,7 @@ function tell(lab: Lab): void {
         return (await etcd2.must('journalctl', '-u', 'etcd', '-o', 'cat')).split('no space left').length - 1;
       };
       expect(await tries()).toBe(3);
-      // A person's start is refused now. The adapter's begins the count anew.
+      // The start limit now rejects a manual start. The adapter's start resets the counter.
       expect((await etcd2.run('systemctl', 'start', 'etcd')).code).toBe(1);
       expect(await tries()).toBe(3);
       const again = await callServices(
@@ -466,7 +477,7 @@ function tell(lab: Lab): void {
       await healthy(lab);
     });
 
-    test('tells a start that rule one refused from a stop', async () => {
+    test('reports a start that is refused for missing data as conditionFailed', async () => {
       await etcd2.must('systemctl', 'stop', 'etcd');
       await etcd2.must('mv', dataDir, `${dataDir}.away`);
       const states = await callServices(
@@ -488,8 +499,8 @@ function tell(lab: Lab): void {
     expect(await lab.coordinator(['heal', 'resume'])).toMatchObject({ code: 0 });
   });
 
-  describe('the agent’s unit', () => {
-    test('opens what the data of etcd needs, and check says of the rest what opens it', async () => {
+  describe("the agent's unit", () => {
+    test('the sandbox allows data paths and later mounts, and the blocking setting is named for other paths', async () => {
       const closed = `
         import { sandboxRestrictionOn } from '@etcd-agent/platform';
         const seen = {};
@@ -508,12 +519,12 @@ function tell(lab: Lab): void {
         '/data/x': 'open',
         '/srv/x': 'open',
       });
-      // What is mounted after the agent was started is there for it, too: a disk for the data, say.
+      // The agent also sees file systems that are mounted after it started, such as a data disk.
       await etcd0.must('sh', '-c', 'mkdir /data && mount -t tmpfs tmpfs /data && touch /data/seen');
       await etcd0.must('env', ...inItsMounts, 'sh', '-c', 'rm /data/seen && mkdir -p /data/etcd');
       expect(await etcd0.must('ls', '/data')).toBe('etcd');
       await etcd0.must('umount', '/data');
-      // A program that is not let into the sandbox, as an installation is: it goes through systemd.
+      // Programs that cannot run in the sandbox, such as a package installation, run through systemd.
       await etcd0.must(
         'env',
         ...inItsMounts,
@@ -527,8 +538,8 @@ function tell(lab: Lab): void {
       await etcd0.must('rm', '/usr/made');
     });
 
-    test('says in systemctl status who the node is and how it is', async () => {
-      await until('its status', 60_000, async () =>
+    test("systemctl status shows the node's name, cluster, generation and health", async () => {
+      await until('the status text', 60_000, async () =>
         asExpected(
           await property(etcd1, 'etcd-agent', 'StatusText'),
           'etcd1 of etcd-cluster, generation 1: healthy',
@@ -539,7 +550,7 @@ function tell(lab: Lab): void {
       );
     });
 
-    test('ends by its watchdog an agent that stands still, and one whose loop never comes round, and leaves etcd alone', async () => {
+    test('the watchdog restarts a suspended agent and one with a stalled loop, but not etcd', async () => {
       const short = async (host: Host) => {
         host.write(watchdogDropIn, '[Service]\nWatchdogSec=8s\n');
         await host.must('systemctl', 'daemon-reload');
@@ -568,11 +579,11 @@ function tell(lab: Lab): void {
       };
       const [, log] = await Promise.all([
         ended(etcd0, (pid) => `kill -STOP ${pid}`, 60_000),
-        // Whoever reads it waits for a writer, for ever: the event loop turns, and the work does not.
+        // Reading the FIFO blocks forever, so the agent's loop stalls while the event loop keeps running.
         ended(etcd1, () => `rm ${etcdConf} && mkfifo ${etcdConf}`, 120_000),
       ]);
       expect(log).toContain('the agent is hung');
-      await until('etcd.conf is there', 30_000, async () =>
+      await until('etcd.conf is recreated', 30_000, async () =>
         asExpected(`${(await etcd1.run('test', '-f', etcdConf)).code}`, '0'),
       );
       for (const name of hostNames)
@@ -601,8 +612,8 @@ function tell(lab: Lab): void {
     await etcd1.must('systemctl', 'daemon-reload');
   });
 
-  describe('what may end without harm', () => {
-    test('an agent that is restarted, or killed, leaves etcd running and comes back', async () => {
+  describe('restarts and crashes', () => {
+    test('etcd keeps running while its agent is restarted or killed', async () => {
       const before = await mainPid(etcd1, 'etcd');
       await etcd1.must('systemctl', 'restart', 'etcd-agent');
       await kill(etcd1, 'etcd-agent');
@@ -611,7 +622,7 @@ function tell(lab: Lab): void {
       expect(await mainPid(etcd1, 'etcd')).toBe(before);
     });
 
-    test('an etcd that is killed runs again, by systemd alone', async () => {
+    test('systemd restarts a killed etcd without the agent', async () => {
       await etcd1.must('systemctl', 'reset-failed', 'etcd');
       await etcd1.must('systemctl', 'stop', 'etcd-agent');
       const before = await mainPid(etcd1, 'etcd');
@@ -621,7 +632,7 @@ function tell(lab: Lab): void {
       await healthy(lab);
     });
 
-    test('after a boot neither systemd nor a person starts etcd before the agent has cleared it', async () => {
+    test('after a boot, neither systemd nor an operator can start etcd until the agent has verified the disk', async () => {
       await etcd0.must('systemctl', 'disable', 'etcd-agent');
       await etcd0.powerCut();
       await etcd0.boot();
@@ -636,7 +647,7 @@ function tell(lab: Lab): void {
       await healthy(lab);
     });
 
-    test('a host that is shut down and switched on again has its agent and a healthy member', async () => {
+    test('the agent and a healthy member return after a clean reboot', async () => {
       await etcd0.shutDown();
       await etcd0.boot();
       await healthy(lab);

@@ -1,6 +1,6 @@
 /**
- * What the hosts tests do to the machine they run on: nothing is sent outside their own namespaces, and nothing is left, neither
- * by a run that ends nor, once the next one has begun, by a run that was killed.
+ * Tests the lab's isolation from the test machine. No packet leaves its namespaces, a finished run leaves nothing
+ * behind, and the next run cleans up after a killed one.
  */
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
@@ -10,13 +10,13 @@ import { fiveHostNames, labNamespace, namespaceOf } from './lab/places.js';
 import { story } from './lab/story.js';
 import { labProcesses, traces } from './lab/traces.js';
 
-/** Of a block that is for documentation: no machine has it, and asking for the way to it sends nothing. */
+/** Addresses reserved for documentation. No machine has them, and a route lookup sends no packet. */
 const elsewhere = ['192.0.2.1', '2001:db8::1'];
 
 interface Link {
   readonly ifname: string;
   readonly link_type: string;
-  /** The namespace of a cable's other end, by the number that this namespace has for it. */
+  /** The namespace of the veth peer, as an ID local to this namespace. */
   readonly link_netnsid?: number;
 }
 
@@ -29,12 +29,12 @@ if (isKilledRun) {
   await story(
     () => {},
     (lab) => {
-      test('a run that was killed while its hosts booted leaves traces, and did not keep the next one from its work', () => {
+      test('a run that is killed while its hosts boot leaves resources behind, but does not block the next run', () => {
         expect(booting?.left).toContain(`network namespace ${labNamespace}`);
         expect(atWork?.pids.length).toBeGreaterThan(10);
       });
 
-      test('of a run that was killed at work nothing is there after the start of the next', () => {
+      test('the next run removes all processes of a run that was killed with its hosts running', () => {
         expect(atWork?.left).toContain(`network namespace ${labNamespace}`);
         const now = labProcesses().map(({ pid }) => pid);
         expect(atWork?.pids.filter((pid) => now.includes(pid))).toEqual([]);
@@ -42,7 +42,7 @@ if (isKilledRun) {
       });
 
       test.each([labNamespace, ...fiveHostNames.map((name) => namespaceOf(name))])(
-        '%s: no route leads out of it, and no cable to any place but the lab',
+        '%s has no route or link that leads out of the lab',
         async (namespace) => {
           const ip = (...words: string[]) => must('ip', ['-json', '-n', namespace, ...words]);
           for (const family of ['-4', '-6']) {
@@ -64,7 +64,7 @@ if (isKilledRun) {
         },
       );
 
-      test('when a run ends nothing is left of it', async () => {
+      test('a finished run leaves nothing behind', async () => {
         expect(await traces()).not.toEqual([]);
         await lab.clear();
         expect(await traces()).toEqual([]);

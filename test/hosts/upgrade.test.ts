@@ -1,6 +1,7 @@
 /**
- * An upgrade of etcd on real hosts, from the distribution's 3.4 to a file with 3.5, while an application writes. The power of the second host
- * fails while its etcd changes over, and again while it moves to another address; the same command goes on each time. One story.
+ * Upgrades etcd on real hosts from the distribution's 3.4 to a 3.5 archive while an application writes. A host loses
+ * power during the upgrade and during an address change, and the same command resumes each time. The tests run in
+ * order.
  */
 import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,12 +18,12 @@ import { enrol, healthy, initialise, listening, whole } from './lab/operator.js'
 import { checkout, runDir, subnet } from './lab/places.js';
 import { story } from './lab/story.js';
 
-/** Of the lab's network, and no other host's. */
+/** An unused address in the lab's subnet. */
 const elsewhere = '192.168.124.33';
 const current = '/usr/local/lib/etcd-agent/etcd/current/etcd';
 
 await story(
-  // As Debian's etcd-client has it: what restores a snapshot is no part of etcd-server.
+  // Restoring a snapshot needs etcdctl, which Debian ships in etcd-client and not in etcd-server.
   (host) =>
     copyFileSync(join(checkout, '.cache', 'etcd', '3.4.23', 'etcdctl'), host.path('/usr/bin/etcdctl')),
   tell,
@@ -48,13 +49,13 @@ function tell(lab: Lab): void {
   }
 
   function changesOver(hosts: readonly Host[]): Promise<Host> {
-    return until('a host changes over', 120_000, async () => {
+    return until('a host switches binaries', 120_000, async () => {
       const host = hosts.find((each) => existsSync(each.path(current)));
       return host === undefined ? { notYet: 'none has' } : { value: host };
     });
   }
 
-  test('a cluster of three serves, and no member waits for a restart', async () => {
+  test('three members run etcd 3.4, and none has a pending restart', async () => {
     await Promise.all(lab.hosts.map((host) => host.must('systemctl', 'enable', '--now', 'etcd-agent')));
     await initialise(lab, impatient);
     for (const host of lab.hosts) {
@@ -65,12 +66,12 @@ function tell(lab: Lab): void {
     application = new Application(lab);
     const { members, agents } = await status();
     expect(members.map(({ version }) => version)).toEqual(['3.4.23', '3.4.23', '3.4.23']);
-    // systemd has recorded what it started etcd with.
+    // The unit has recorded the settings that etcd started with.
     const nothing = { settings: [], trust: false, program: false };
     expect(agents.map(({ pendingRestart }) => pendingRestart)).toEqual([nothing, nothing, nothing]);
   });
 
-  test('the power of a host fails while its etcd changes over, and the same command goes on', async () => {
+  test('upgrade resumes after a host loses power while switching binaries', async () => {
     const { file, sha256 } = etcdArchive(runDir, '3.5.37');
     await etcdWanted(lab, `{ from: file, file: "${file}", sha256: "${sha256}" }`);
     const running = upgrade();
@@ -89,7 +90,7 @@ function tell(lab: Lab): void {
     for (const host of lab.hosts) expect(await application!.missingOn(host), host.name).toEqual([]);
   });
 
-  test('a host gets another address; its power fails meanwhile, and the former address is gone for good', async () => {
+  test('an address change resumes after a power cut, even though the old address is gone', async () => {
     const host = lab.hosts[1]!;
     await giveAddress(host.name, elsewhere);
     const topology = join(runDir, 'cluster.yaml');
@@ -99,15 +100,15 @@ function tell(lab: Lab): void {
     const planned = await lab.coordinator(['apply', '-f', topology, '--dry-run']);
     expect(planned.stderr).toContain(`${subnet.application} is connected to ${host.name}`);
     const running = apply();
-    await until('the settings of its etcd name the new address', 60_000, async () =>
+    await until('etcd.conf has the new address', 60_000, async () =>
       readFileSync(host.path('/etc/etcd/etcd.conf'), 'utf8').includes(elsewhere)
         ? { value: true }
-        : { notYet: 'they do not' },
+        : { notYet: 'it has the old address' },
     );
     await host.powerCut();
     const { code, stderr } = await running;
     expect(code, stderr).not.toBe(0);
-    // With an interface's first address Linux takes the others of that subnet away.
+    // When an interface's primary address is removed, Linux also removes its other addresses in that subnet.
     await takeAddress(host.name);
     await giveAddress(host.name, elsewhere);
     await host.boot();
@@ -119,7 +120,7 @@ function tell(lab: Lab): void {
     for (const each of lab.hosts) expect(await application!.missingOn(each), each.name).toEqual([]);
   });
 
-  test('the hosts restart as a whole, one after the other, and every member serves again', async () => {
+  test('restart --reboot reboots every host, and the cluster is healthy with no lost writes', async () => {
     const running = lab.coordinator(['restart', '--reboot', '--yes'], { timeoutMs: 300_000 });
     await Promise.all(lab.hosts.map((host) => host.rebooted()));
     const { code, stderr } = await running;

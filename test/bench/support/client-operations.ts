@@ -63,7 +63,7 @@ function compact(loaded: LoadedCluster): Promise<unknown> {
   return loaded.run('compact', '--yes');
 }
 
-/** What `upgrade` does after each restart, and `alarm disarm CORRUPT` once. */
+/** Requests the same hashes as `upgrade` does after each restart, and as `alarm disarm CORRUPT` does once. */
 async function hashAllMembers({ cluster }: LoadedCluster): Promise<void> {
   const credentials = await etcdCredentials(cluster);
   await Promise.all(

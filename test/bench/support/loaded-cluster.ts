@@ -1,4 +1,4 @@
-/** A three-node cluster with the template's timings and many keys, and what its clients notice of an operation. */
+/** A three-node cluster with the template's timings and many keys. Measures how an operation affects its clients. */
 import { randomBytes } from 'node:crypto';
 import { openGrpc } from '@etcd-agent/platform';
 import { type Outcome, sleep, type TestCluster, type TestNode, testCluster } from '../../support/index.js';
@@ -105,7 +105,7 @@ export class LoadedCluster {
     }
   }
 
-  /** Without the timings that test clusters set, so the defaults of the template apply. */
+  /** Omits the timings that test clusters set, so the template's defaults apply. */
   private writeTopology(change: Readonly<Record<string, object | undefined>>): void {
     const lines = Object.entries(Object.assign(this.sections, change))
       .filter(([, value]) => value !== undefined)

@@ -1,7 +1,7 @@
 /**
- * An application that writes through every member all the time. It knows which writes were acknowledged: none of them may
- * ever be missing, and the first one through a member after a fault says how long that member was out. It also asks members
- * what they say of themselves, from where an operator would.
+ * An application that continuously writes through every member and records the acknowledged writes. None may ever be
+ * missing, and the first one through a member after a fault gives that member's downtime. It also queries members from
+ * the operator's network namespace.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -11,10 +11,12 @@ import type { Lab } from './lab.js';
 import { labNamespace, subnet } from './places.js';
 
 const program = fileURLToPath(new URL('etcd-client.mjs', import.meta.url));
-/** What all its keys begin with, if nothing else is said. */
+/** The default key prefix. */
 export const writtenKeys = 'written/';
 
-/** What a member can be asked, and what it answers as etcd's gateway writes it: numbers are strings, defaults are left out. */
+/**
+ * The response to each query, as etcd's JSON gateway encodes it: numbers are strings, and default values are omitted.
+ */
 export interface Answers {
   readonly keys: readonly string[];
   readonly members: {
@@ -29,7 +31,7 @@ export interface Answers {
     readonly header: { readonly member_id: string; readonly revision: string };
     readonly leader?: string;
   };
-  /** Of all keys at the revision that is its argument. */
+  /** The hash of all keys at the revision given as the argument. */
   readonly hash: string;
 }
 
@@ -39,15 +41,15 @@ interface Question {
 }
 
 export class Application {
-  /** By key: when that was read, by Date.now(). */
+  /** The time (Date.now()) at which each key's acknowledgement was read. */
   private readonly acknowledged = new Map<string, number>();
-  /** By address: when its writes were acknowledged, by performance.now(). */
+  /** The times (performance.now()) of acknowledged writes, by member address. */
   private readonly moments = new Map<string, number[]>();
   private readonly questions = new Map<string, Question>();
   private asked = 0;
   private readonly writer: ChildProcess;
 
-  /** `pauseMs`: between two writes through one member. `prefix`: of its keys, no other application's. */
+  /** `pauseMs` is the interval between writes through one member. `prefix` must be unique to this application. */
   constructor(
     lab: Lab,
     { pauseMs = 150, prefix = writtenKeys }: { readonly pauseMs?: number; readonly prefix?: string } = {},
@@ -65,16 +67,19 @@ export class Application {
       for (const line of lines) this.note(line);
     });
     this.writer.once('close', () => {
-      for (const { failed } of this.questions.values()) failed(new Error('the application has ended'));
+      for (const { failed } of this.questions.values()) failed(new Error('the application has exited'));
     });
   }
 
-  /** How many writes were acknowledged so far. */
+  /** The number of acknowledged writes. */
   get count(): number {
     return this.acknowledged.size;
   }
 
-  /** Resolves when a write through the host's member is acknowledged after `sinceMs`; with the milliseconds that took. */
+  /**
+   * Waits for the first write through the host's member that is acknowledged after `sinceMs`. Returns the delay in
+   * milliseconds.
+   */
   async writesThrough({ name, address }: Host, sinceMs: number, limitMs: number): Promise<number> {
     return until(`a write through ${name} is acknowledged`, limitMs, async () => {
       const first = this.moments.get(address)?.find((momentMs) => momentMs > sinceMs);
@@ -102,7 +107,7 @@ export class Application {
     return [...this.acknowledged].flatMap(([key, atMs]) => (atMs < epochMs ? [key] : []));
   }
 
-  /** Rejects where the member does not answer in two seconds, or ten where it has more to do. */
+  /** Rejects if the member does not respond within two seconds, or ten for expensive queries. */
   ask<W extends keyof Answers>(what: W, { address }: Host, argument = ''): Promise<Answers[W]> {
     this.asked += 1;
     const number = String(this.asked);
@@ -115,9 +120,9 @@ export class Application {
     });
   }
 
-  /** Asks until it answers, for a minute: a member may be without a leader for a moment. */
+  /** Retries for up to a minute, because a member may briefly have no leader. */
   answer<W extends keyof Answers>(what: W, host: Host, argument = ''): Promise<Answers[W]> {
-    return until(`an answer of ${host.name}`, 60_000, () =>
+    return until(`a response from ${host.name}`, 60_000, () =>
       this.ask(what, host, argument).then(
         (value) => ({ value }),
         (error: Error) => ({ notYet: error.message }),

@@ -1,21 +1,21 @@
 /**
- * A control group per host. Without one all hosts would share one tree, because each systemd takes the group that it is
- * started in for the root of its own: a unit on one host would then hold the processes of its namesakes on the others.
+ * One control group per host. systemd treats the group that it starts in as its root, so hosts would otherwise share
+ * one tree, and a unit on one host would contain the processes of the same unit on the others.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { must, until } from './commands.js';
 import { type Bay, bay, fiveHostNames, type HostName, namespaceOf } from './places.js';
 
-/** Our own view of the unified hierarchy: not every machine has it mounted, or in the same place. */
+/** A private mount of the unified hierarchy. Machines mount it at different paths, or not at all. */
 const hierarchyOf = (of: Bay) => join(of.runDir, 'cgroup');
-/** The kernel does both at once; a process in the middle of a write to a slow disk takes part when that is done. */
+/** Freezing and killing are immediate, except for a process that is blocked in a write to a slow disk. */
 const obeyMsMax = 60_000;
 
 export async function makeCgroups(): Promise<void> {
   mkdirSync(hierarchyOf(bay), { recursive: true });
   await must('mount', ['-t', 'cgroup2', 'cgroup2', hierarchyOf(bay)]);
-  // Groups outlive a mount that was taken away without them, and one of them may still be frozen: no host would boot in it.
+  // Groups outlive an unmount. A leftover group may still be frozen, and no host would boot in it.
   await removeCgroups(bay);
   for (const host of fiveHostNames) mkdirSync(cgroupOf(host), { recursive: true });
 }
@@ -24,7 +24,7 @@ export function cgroupOf(host: HostName, of = bay): string {
   return join(hierarchyOf(of), namespaceOf(host, of));
 }
 
-/** No process of the host runs while `during` does: what it sees of the host is of one moment. */
+/** Freezes all of the host's processes while `during` runs, so that it sees a consistent state. */
 export async function frozen<T>(host: HostName, during: () => Promise<T>): Promise<T> {
   writeFileSync(join(cgroupOf(host), 'cgroup.freeze'), '1');
   try {
@@ -35,13 +35,13 @@ export async function frozen<T>(host: HostName, during: () => Promise<T>): Promi
   }
 }
 
-/** Ends every process of a host that is left, and removes the groups. Nothing happens where the hierarchy is not mounted. */
+/** Kills the remaining processes of all hosts and removes the groups. Does nothing if the hierarchy is not mounted. */
 export async function removeCgroups(of: Bay): Promise<void> {
   for (const host of fiveHostNames) {
     const group = cgroupOf(host, of);
     if (!existsSync(group)) continue;
     const kill = join(group, 'cgroup.kill');
-    // From Linux 5.14.
+    // Requires Linux 5.14.
     if (existsSync(kill)) writeFileSync(kill, '1');
     await becomes(group, 'populated 0');
     removeTree(group);
@@ -55,7 +55,7 @@ async function becomes(group: string, state: string): Promise<void> {
   });
 }
 
-/** A group's files are the kernel's; only directories can be removed, the innermost first. */
+/** A group's files belong to the kernel. Only directories can be removed, innermost first. */
 function removeTree(group: string): void {
   for (const entry of readdirSync(group, { withFileTypes: true })) {
     if (entry.isDirectory()) removeTree(join(group, entry.name));

@@ -1,12 +1,12 @@
 /**
- * Programs that the lab runs: fixed argument lists, a clean environment, a deadline on each. What a program printed is
- * part of every error, because a lab that fails for a reason nobody sees is worse than none.
+ * Runs programs for the lab with fixed argument lists, a clean environment and a timeout. Every error includes the
+ * program's output.
  */
 import { execFile } from 'node:child_process';
 import { restAfterLook } from '../../support/wait.js';
 
 export interface Output {
-  /** Exit status; 128 + signal number is not made up: a program that was killed has `null`. */
+  /** The exit code, or `null` (not 128 + signal number) if the program was killed. */
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
@@ -15,21 +15,21 @@ export interface Output {
 export interface CommandOptions {
   readonly input?: string;
   readonly cwd?: string;
-  /** Default 2 min: a machine may be busy with others. */
+  /** Defaults to 2 min, because the machine may be busy. */
   readonly timeoutMs?: number;
 }
 
-/** Nothing of the developer's shell reaches the hosts. */
+/** Keeps the developer's environment out of the hosts. */
 export const cleanEnvironment = {
   PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
   LANG: 'C.UTF-8',
   HOME: '/root',
   DEBIAN_FRONTEND: 'noninteractive',
-  /** What is printed begins with `coordinator`, and not with its path in this checkout. */
+  /** Makes suggested commands start with `coordinator` instead of its path in this checkout. */
   COORDINATOR_CHECKOUT: '',
 };
 
-/** Runs a program to its end, whatever its exit status. Rejects only when it cannot be started. */
+/** Runs a program to completion with any exit code. Rejects only if it cannot be started. */
 export function run(
   program: string,
   args: readonly string[],
@@ -46,7 +46,7 @@ export function run(
         else resolve({ code: code ?? null, stdout, stderr });
       },
     );
-    // A program that ends without reading its input is no error of ours.
+    // A program may exit without reading its input.
     child.stdin?.on('error', () => {});
     child.stdin?.end(input);
   });
@@ -70,7 +70,7 @@ export function describe(words: readonly string[], { code, stdout, stderr }: Out
 
 const againMs = 250;
 
-/** Asks `probe` until it gives a value; rejects at the deadline with what it said last. */
+/** Polls `probe` until it returns a value. Rejects at the deadline with its last `notYet`. */
 export async function until<T>(
   what: string,
   timeoutMs: number,
@@ -82,7 +82,7 @@ export async function until<T>(
     const outcome = await probe();
     if ('value' in outcome) return outcome.value;
     if (performance.now() > deadline) {
-      throw new Error(`${what}: not within ${timeoutMs} ms; last: ${outcome.notYet}`);
+      throw new Error(`${what}: timed out after ${timeoutMs} ms; last result: ${outcome.notYet}`);
     }
     await restAfterLook(beganMs, againMs);
   }

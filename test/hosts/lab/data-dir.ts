@@ -1,4 +1,4 @@
-/** Looking at a host's etcd data, and damaging it, from outside the host. etcd must not run on it. */
+/** Inspects and corrupts a host's etcd data from outside the host. etcd must not be running on the data. */
 import { createHash } from 'node:crypto';
 import { closeSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ export function walDir(dataDir: string): string {
   return join(dataDir, 'member', 'wal');
 }
 
-/** Over the names and bytes of all files below. */
+/** Hashes the names and contents of all files under `directory`. */
 export function treeHash(directory: string): string {
   const hash = createHash('sha256');
   const entries = readdirSync(directory, { recursive: true, withFileTypes: true });
@@ -17,7 +17,7 @@ export function treeHash(directory: string): string {
   return hash.digest('hex');
 }
 
-/** Of the last entry in the log. */
+/** Returns the index of the last WAL entry. */
 export function lastIndex(walDirectory: string): number {
   const reader = new WalTailReader();
   for (const [at, path] of segments(walDirectory).slice(-2).entries()) {
@@ -30,8 +30,8 @@ export function lastIndex(walDirectory: string): number {
 }
 
 /**
- * Flips some bytes half way through what has been written of the newest segment: within a key that contains `text`, so
- * that the length of no record changes. A wrong length may look like a write that was cut off, which is another story.
+ * Flips bytes halfway through the written part of the newest segment, inside a key that contains `text`. No record
+ * length changes, because a wrong length could look like a torn write, which is a different fault.
  */
 export function flipBytes(walDirectory: string, text: string): void {
   const newest = segments(walDirectory).at(-1);

@@ -1,6 +1,6 @@
 /**
- * A host's disk: a writable layer over the root file system that all hosts share. Keeping a copy of the layer is keeping a
- * snapshot of the disk; a fresh layer is a host that was just installed. But for `copyTo` the host must be switched off.
+ * A host's disk: a writable layer over the root file system that all hosts share. A copy of the layer is a disk
+ * snapshot, and an empty layer is a newly installed host. Except for `copyTo`, the host must be powered off.
  */
 import { mkdirSync, rmSync } from 'node:fs';
 import { release } from 'node:os';
@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { must } from './commands.js';
 
 /**
- * What a host syncs does not wait for this machine's disk: the power of a host is cut by ending its processes, after which
- * what they have written is there anyway. Linux has the option from 5.10.
+ * With `volatile` (Linux 5.10), a host's fsync does not wait for this machine's disk. A power cut only kills the host's
+ * processes, so their writes survive anyway.
  */
 const unsynced = isAtLeast(release(), [5, 10]) ? ',volatile' : '';
 
@@ -19,7 +19,7 @@ function isAtLeast(version: string, [major, minor]: readonly [number, number]): 
 }
 
 export class Disk {
-  /** Where the whole of it is seen, from this machine. */
+  /** The mount point of the merged file system on this machine. */
   readonly root: string;
   private readonly upper: string;
   private readonly work: string;
@@ -33,22 +33,22 @@ export class Disk {
     this.work = join(home, 'work');
   }
 
-  /** As after an installation: nothing of the host's own is on it. */
+  /** Resets the disk to the newly installed state. */
   async makeFresh(): Promise<void> {
     await this.replaceLayer(async () => mkdirSync(this.upper));
   }
 
-  /** A copy of it as it is; the host must be off or frozen. `to` is not there yet. */
+  /** The host must be off or frozen, and `to` must not exist. */
   async copyTo(to: string): Promise<void> {
     await must('cp', ['-a', '--sparse=always', this.upper, to]);
   }
 
-  /** It is now what was copied. The copy stays. */
+  /** Replaces the disk's contents with the copy, which is kept. */
   async restoreFrom(copy: string): Promise<void> {
     await this.replaceLayer(() => must('cp', ['-a', '--sparse=always', copy, this.upper]));
   }
 
-  // Changing a layer under a mount has no defined outcome.
+  // Changing a mounted layer has undefined behavior.
   private async replaceLayer(make: () => Promise<unknown>): Promise<void> {
     if (this.isMounted) await must('umount', [this.root]);
     this.isMounted = false;

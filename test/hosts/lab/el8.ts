@@ -1,7 +1,7 @@
 /**
- * A Debian with rpm and dnf that passes for an EL 8 where packages and the agent look: its name, its presets,
- * what its own packages provide, a repository of files. Its etcd comes in a package like that of CentOS 7, the
- * last that had one.
+ * Makes a Debian host with rpm and dnf look like EL 8 to packages and to the agent: its name, its presets, the
+ * capabilities of its base packages and a local repository. The etcd package imitates that of CentOS 7, the last
+ * release to ship one.
  */
 import { copyFileSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -12,16 +12,16 @@ import { patient } from './packages.js';
 import { checkout } from './places.js';
 
 const repository = '/srv/packages';
-/** Where what is packed on the host lies before. */
+/** The directory on the host for files that rpmbuild packages. */
 const sources = '/srv/sources';
 
-/** Before it is booted. */
+/** Call this before the host boots. */
 export function asEl8(host: Host): void {
   withoutEtcd(host);
   leftEnabled(host);
   const release = ['NAME="Rocky Linux"', 'ID="rocky"', 'ID_LIKE="rhel centos fedora"', 'VERSION_ID="8.10"'];
   host.write('/etc/os-release', `${release.join('\n')}\nPRETTY_NAME="Rocky Linux 8.10"\n`);
-  // Debian enables what a package brings; EL does not, but for what somebody has said.
+  // Unlike Debian, EL enables a new unit only if a preset says so.
   host.write('/usr/lib/systemd/system-preset/99-default-disable.preset', 'disable *\n');
   host.write('/etc/systemd/system-preset/50-somebody.preset', 'enable etcd.service\n');
   const settings = ['name=local', `baseurl=file://${repository}`, 'gpgcheck=0', 'metadata_expire=1'];
@@ -29,16 +29,16 @@ export function asEl8(host: Host): void {
   mkdirSync(host.path(repository), { recursive: true });
 }
 
-/** Puts packages into the repository, beside an empty one that stands for EL's own. */
+/** Adds packages to the repository, along with an empty one that stands in for EL's base packages. */
 export async function publish(host: Host, ...rpms: string[]): Promise<void> {
   for (const rpm of rpms) copyFileSync(rpm, host.path(`${repository}/${basename(rpm)}`));
   if ((await host.run('test', '-e', `${repository}/noarch`)).code !== 0) await pack(host, distributionSpec());
   await patient(host, 'createrepo_c', '-q', repository);
-  // dnf takes what it read up to a second ago for new.
+  // dnf would reuse metadata that is less than a second old.
   rmSync(host.path('/var/cache/dnf'), { recursive: true, force: true });
 }
 
-/** Puts an etcd into the repository. */
+/** Adds an etcd package to the repository. */
 export async function publishEtcd(host: Host, version: EtcdVersion): Promise<void> {
   mkdirSync(host.path(sources), { recursive: true });
   const { etcd, etcdctl } = etcdBinaries(version);
@@ -57,12 +57,12 @@ export function dnf(host: Host, ...words: string[]): Promise<string> {
 }
 
 /**
- * Meanwhile the host has a repository that cannot be reached and that dnf may not pass over: so are those of an
- * EL without a network. Debian's dnf.conf lets it pass.
+ * Runs `during` with an unreachable repository that dnf may not skip, as on an EL host without a network. Debian's
+ * dnf.conf would skip it.
  */
 export async function withRepositoryAway<T>(host: Host, during: () => Promise<T>): Promise<T> {
   const file = '/etc/yum.repos.d/baseos.repo';
-  // Nothing listens there, so a connection is refused at once.
+  // The port is closed, so the connection is refused immediately.
   const settings = ['name=baseos', 'baseurl=http://127.0.0.1:9/', 'skip_if_unavailable=False', 'gpgcheck=0'];
   host.write(file, `[baseos]\n${settings.join('\n')}\n`);
   try {
@@ -78,7 +78,7 @@ async function pack(host: Host, spec: string): Promise<void> {
   const macros = {
     _rpmdir: repository,
     _topdir: '/var/tmp/rpmbuild',
-    // Quicker than small.
+    // No compression, for speed.
     _binary_payload: 'w0.gzdio',
     debug_package: '%{nil}',
     __os_install_post: '%{nil}',
@@ -88,8 +88,8 @@ async function pack(host: Host, spec: string): Promise<void> {
 }
 
 /**
- * What our packages may require: the symbols of glibc 2.28 and of GCC 8's libstdc++ and libgcc, which EL 8
- * has, and what every EL has. dnf refuses a package that requires anything else.
+ * The only capabilities that our packages may require: EL 8's symbols of glibc 2.28 and of GCC 8's libstdc++ and
+ * libgcc, and the base packages of every EL. dnf refuses a package that requires anything else.
  */
 function el8Provides(): string[] {
   const range = (start: string, first: number, last: number) =>
@@ -135,7 +135,7 @@ ${el8Provides()
 `;
 }
 
-/** What it sets, of CentOS 7's: an etcd of its own, on our ports. */
+/** The active settings of CentOS 7's etcd.conf: a standalone etcd on the same ports as ours. */
 const etcdConf = `#[Member]
 ETCD_DATA_DIR="/var/lib/etcd/default.etcd"
 ETCD_LISTEN_CLIENT_URLS="http://localhost:2379"

@@ -1,4 +1,4 @@
-/** Debian's packages of etcd for hosts that have no way out: fetched once by this machine's own apt, and a repository of them. */
+/** Serves Debian's etcd packages to offline hosts from a local repository. This machine's apt downloads them once. */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
@@ -17,10 +17,10 @@ import type { Host } from './host.js';
 import { cache } from './places.js';
 
 const packages = ['etcd-server', 'etcd-client'];
-/** Of the host. */
+/** A path on the host. */
 const repository = '/opt/etcd-packages';
 
-/** Their folder, kept beside the root file system. */
+/** Returns the directory with the packages, which is cached alongside the root file system. */
 export function etcdPackages(): string {
   const folder = join(cache, 'etcd-packages');
   if (existsSync(folder)) return folder;
@@ -35,14 +35,14 @@ export function etcdPackages(): string {
   return folder;
 }
 
-/** As a package leaves it that was removed and not purged: the next one's service is enabled from the beginning. */
+/** Leaves the symlink of a package that was removed but not purged, so a newly installed unit is already enabled. */
 export function leftEnabled(host: Host): void {
   const wants = host.path('/etc/systemd/system/multi-user.target.wants');
   mkdirSync(wants, { recursive: true });
   symlinkSync('/lib/systemd/system/etcd.service', join(wants, 'etcd.service'));
 }
 
-/** The host's only source of packages from now on. */
+/** Makes `folder` the host's only package source. */
 export function giveRepository(host: Host, folder: string): void {
   const entries = readdirSync(folder).map((name) => {
     const bytes = readFileSync(join(folder, name));
@@ -56,11 +56,11 @@ export function giveRepository(host: Host, folder: string): void {
   host.write('/etc/apt/sources.list', `deb [trusted=yes] file:${repository} ./\n`);
 }
 
-/** As on a host that never had an etcd: before it is booted. Its account goes too. */
+/** Removes etcd and its user, as if they had never been installed. Call this before the host boots. */
 export function withoutEtcd(host: Host): void {
   const inHost = (...words: string[]) =>
     execFileSync('chroot', [host.path('/'), ...words], { stdio: 'pipe' });
-  // Nothing runs there yet, so there is nothing to stop.
+  // The host is not running, so the package's scripts must not try to stop the service.
   const policy = host.path('/usr/sbin/policy-rc.d');
   writeFileSync(policy, '#!/bin/sh\nexit 101\n', { mode: 0o755 });
   inHost('dpkg', '--purge', 'etcd-server');

@@ -1,4 +1,4 @@
-/** What an operator says of where etcd comes from, and the command that puts it on hosts. */
+/** Sets the source of etcd in the topology, and installs etcd on hosts. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
@@ -6,7 +6,7 @@ import type { Output } from './commands.js';
 import type { Lab } from './lab.js';
 import { runDir } from './places.js';
 
-/** The operator's topology says this, in YAML, and the coordinator is told. */
+/** Sets `etcd.install` in the topology to this YAML value, and applies it. */
 export async function etcdWanted(lab: Lab, install: string): Promise<void> {
   const topology = join(runDir, 'cluster.yaml');
   const text = readFileSync(topology, 'utf8').replace(/^ {2}install:.*\n/m, '');
@@ -20,7 +20,7 @@ interface Row {
   readonly message: string;
 }
 
-/** `coordinator etcd install` on these hosts. */
+/** Runs `coordinator etcd install` on these hosts. */
 export async function installEtcd(
   lab: Lab,
   ...names: string[]

@@ -1,6 +1,6 @@
 /**
- * One host: a real systemd as process 1 over a copy-on-write layer of the root file system, in its own namespaces.
- * Switching it off and on again keeps the layer, as a disk is kept.
+ * One host: a real systemd as PID 1 in its own namespaces, on a copy-on-write layer of the root file system. Like a
+ * disk, the layer survives a power cycle.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -21,34 +21,34 @@ import {
 } from './places.js';
 import type { Release } from './root-file-system.js';
 
-/** An idle machine needs a second. */
+/** A boot takes a second on an idle machine. */
 const bootMsMax = 180_000;
-/** systemd's own patience with a service that does not stop is 90 s. */
+/** systemd's default stop timeout is 90 s. */
 const shutDownMsMax = 120_000;
 
-/** What a host has when it is first switched on, beside the distribution. */
+/** The software that a host has at first boot, in addition to the distribution. */
 export interface Equipment {
-  /** Over the distribution, the lowest first. */
+  /** Layers over the distribution, lowest first. */
   readonly layers: readonly LayerName[];
   /**
-   * Whether this checkout is seen on it: `program`: it is the etcd-agent of the host, run by this machine's Node as `node`;
-   * `aside`: tests may run parts of it; `no`: there is nothing of this machine.
+   * How the host sees this checkout. `program`: it is the host's etcd-agent, and this machine's Node.js is `node`.
+   * `aside`: it is mounted, so that tests can run parts of it. `no`: nothing from this machine is mounted.
    */
   readonly checkout: 'program' | 'aside' | 'no';
-  /** The lab's, if not said. */
+  /** Defaults to the lab's release. */
   readonly release?: Release;
 }
 
-/** The product from this checkout, without its package: what was changed a moment ago runs at once. */
+/** Runs the agent from this checkout, so changes take effect without building a package. */
 export const fromCheckout: Equipment = { layers: [], checkout: 'program' };
 
-/** The product as users have it. */
+/** Runs the packaged agent, as users do. */
 export const fromPackage: Equipment = { layers: ['agent'], checkout: 'no' };
 
 interface Running {
   readonly nspawn: ChildProcess;
   readonly ended: Promise<void>;
-  /** Process 1 of the host, as this machine counts. */
+  /** The host's PID 1, in this machine's PID namespace. */
   readonly firstPid: number;
 }
 
@@ -58,7 +58,7 @@ export class Host {
   private readonly disk: Disk;
   private running: Running | undefined;
 
-  /** `lower`: root file systems, the uppermost first. `prepare` puts on a fresh disk what the test wants to be there before the first boot. */
+  /** `lower` lists the root file systems, uppermost first. `prepare` sets up a fresh disk before the first boot. */
   private constructor(
     readonly name: HostName,
     lower: string,
@@ -70,7 +70,7 @@ export class Host {
     this.disk = new Disk(this.home, lower);
   }
 
-  /** A host that was never booted, with nothing of ours configured. */
+  /** Creates a host that has never booted and has no agent configuration. */
   static async create(
     name: HostName,
     lower: string,
@@ -82,17 +82,17 @@ export class Host {
     return host;
   }
 
-  /** A host with the disk that a copy holds, and an address of its own. */
+  /** Creates a host with its own address from a disk copy. */
   static async clone(name: HostName, lower: string, equipment: Equipment, copy: string): Promise<Host> {
     const host = new Host(name, lower, equipment, () => {});
     await host.disk.restoreFrom(copy);
     return host;
   }
 
-  /** The host, which is off, is given a fresh disk. */
+  /** Gives the host a fresh disk. The host must be off. */
   async reinstall(): Promise<void> {
     await this.disk.makeFresh();
-    // Without one systemd would see a first boot and enable whatever the release enables by default.
+    // Without a machine ID, systemd would detect a first boot and enable the release's default units.
     this.write('/etc/machine-id', `${randomBytes(16).toString('hex')}\n`);
     this.write('/etc/hostname', `${this.name}\n`);
     this.write('/etc/hosts', `127.0.0.1 localhost\n${this.address} ${this.name}\n`);
@@ -101,23 +101,23 @@ export class Host {
     this.prepare(this);
   }
 
-  /** A copy of its disk as it is at one moment, for `restoreDisk` or a clone. */
+  /** Takes a point-in-time copy of the disk, for `restoreDisk` or a clone. */
   async copyDisk(to: string): Promise<void> {
     const copy = () => this.disk.copyTo(to);
     await (this.isRunning ? frozen(this.name, copy) : copy());
   }
 
-  /** The host, which is off, has the disk of that copy. */
+  /** Replaces the disk with a copy. The host must be off. */
   restoreDisk(copy: string): Promise<void> {
     return this.disk.restoreFrom(copy);
   }
 
-  /** A path of the host, as seen from this machine. */
+  /** Translates a path on the host to a path on this machine. */
   path(inHost: string): string {
     return join(this.disk.root, inHost);
   }
 
-  /** A path of the host that does not outlive a boot, such as one below /run. The host is on. */
+  /** Like `path`, for files that do not survive a reboot, such as those in /run. The host must be running. */
   runPath(inHost: string): string {
     return join('/proc', String(this.mustRun().firstPid), 'root', inHost);
   }
@@ -130,12 +130,12 @@ export class Host {
   /** Resolves when systemd has reached its default target. */
   async boot(): Promise<void> {
     const console = openSync(join(this.home, 'console.log'), 'a');
-    // Should this process die without closing the lab, SIGTERM lets systemd-nspawn shut its host down.
+    // If this process dies without closing the lab, SIGTERM makes systemd-nspawn shut the host down.
     const enterOwnCgroup = 'echo $$ > "$0/cgroup.procs" && exec setpriv --pdeathsig TERM systemd-nspawn "$@"';
     const nspawn = spawn('sh', ['-c', enterOwnCgroup, cgroupOf(this.name), ...this.nspawnArguments()], {
       stdio: ['ignore', console, console],
       env: { ...cleanEnvironment, SYSTEMD_NSPAWN_UNIFIED_HIERARCHY: '1' },
-      // Ctrl-C in the terminal is for the test, which then switches its hosts off.
+      // Ctrl-C must reach only the test, which then powers its hosts off.
       detached: true,
     });
     closeSync(console);
@@ -145,7 +145,7 @@ export class Host {
     });
     const firstPid = await until(`${this.name} boots`, bootMsMax, async () => {
       if (nspawn.pid === undefined || nspawn.exitCode !== null || nspawn.signalCode !== null) {
-        throw new Error(`${this.name} does not boot: systemd-nspawn ended\n${this.console()}`);
+        throw new Error(`${this.name} failed to boot: systemd-nspawn exited\n${this.console()}`);
       }
       const pid = firstProcessUnder(nspawn.pid);
       return pid === undefined ? { notYet: this.console() } : { value: pid };
@@ -154,12 +154,12 @@ export class Host {
     await until(`${this.name} reaches its target`, bootMsMax, async () => {
       const { stdout, stderr } = await this.run('systemctl', 'is-system-running', '--wait');
       const state = stdout.trim();
-      // Degraded: some housekeeping of the distribution did not like its container. Our units are the tests' business.
+      // `degraded` means that a distribution unit failed in the container. The tests check our units themselves.
       return ['running', 'degraded'].includes(state) ? { value: state } : { notYet: `${state} ${stderr}` };
     });
   }
 
-  /** The plug is pulled: every process of the host is gone at once, nothing is told. */
+  /** Kills all of the host's processes at once, without warning. */
   async powerCut(): Promise<void> {
     const { firstPid, ended } = this.mustRun();
     process.kill(firstPid, 'SIGKILL');
@@ -167,7 +167,7 @@ export class Host {
     this.running = undefined;
   }
 
-  /** An orderly shutdown. */
+  /** Shuts the host down cleanly. */
   async shutDown(): Promise<void> {
     await this.run('systemctl', 'poweroff', '--no-block');
     await this.goesDown();
@@ -176,13 +176,13 @@ export class Host {
   private async goesDown(): Promise<void> {
     const { ended } = this.mustRun();
     const timer = new Promise((_, reject) => {
-      setTimeout(() => reject(new Error(`${this.name} does not shut down`)), shutDownMsMax).unref();
+      setTimeout(() => reject(new Error(`${this.name} did not shut down`)), shutDownMsMax).unref();
     });
     await Promise.race([ended, timer]);
     this.running = undefined;
   }
 
-  /** Boots the host again after a restart from inside, with which systemd-nspawn ends. */
+  /** Boots the host again after it has started a reboot, which makes systemd-nspawn exit. */
   async rebooted(): Promise<void> {
     await this.goesDown();
     await this.boot();
@@ -192,7 +192,7 @@ export class Host {
     return this.running !== undefined;
   }
 
-  /** Runs a program in the host, whatever its exit status. */
+  /** Runs a program on the host, and accepts any exit code. */
   run(program: string, ...args: string[]): Promise<Output> {
     return this.runWith({}, program, ...args);
   }
@@ -202,14 +202,14 @@ export class Host {
     return run('nsenter', ['--target', String(firstPid), '--all', '--', program, ...args], options);
   }
 
-  /** Runs a program in the host that must succeed; returns its stdout without the final line feed. */
+  /** Runs a program on the host that must succeed. Returns its stdout without the trailing newline. */
   async must(program: string, ...args: string[]): Promise<string> {
     const output = await this.run(program, ...args);
     if (output.code !== 0) throw new Error(`on ${this.name}: ${describe([program, ...args], output)}`);
     return output.stdout.trimEnd();
   }
 
-  /** What the host wrote to its console. */
+  /** Returns the last lines of the host's console log. */
   console(): string {
     return readFileSync(join(this.home, 'console.log'), 'utf8').split('\n').slice(-20).join('\n');
   }
@@ -222,7 +222,7 @@ export class Host {
       `--directory=${this.disk.root}`,
       `--machine=${machine}`,
       `--hostname=${this.name}`,
-      // This machine's own systemd, where it has one, is not told: it may have none.
+      // Does not register with this machine's systemd, because there may be none.
       '--register=no',
       '--keep-unit',
       `--network-namespace-path=/run/netns/${machine}`,
@@ -236,12 +236,12 @@ export class Host {
   }
 
   private mustRun(): Running {
-    if (this.running === undefined) throw new Error(`${this.name} is switched off`);
+    if (this.running === undefined) throw new Error(`${this.name} is powered off`);
     return this.running;
   }
 }
 
-/** systemd-nspawn has one child; it is process 1 once it has become systemd. */
+/** systemd-nspawn has one child, which is the host's PID 1 once it has executed systemd. */
 function firstProcessUnder(nspawn: number): number | undefined {
   try {
     const [pid] = readFileSync(`/proc/${nspawn}/task/${nspawn}/children`, 'utf8').trim().split(' ');

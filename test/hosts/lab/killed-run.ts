@@ -1,6 +1,6 @@
 /**
- * A run of the lab that is killed without a word, as by a person who has no patience or a machine that has no memory. It is a
- * process of its own that runs the same file of tests, which there does nothing but open a lab and wait.
+ * Simulates a test run that gets SIGKILL, for example from the OOM killer. The run is a separate process that loads the
+ * same test file, where it only opens a lab and waits.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
@@ -15,17 +15,20 @@ const boots = 'killed run: boots';
 const isAtWork = 'killed run: at work';
 
 export interface KilledRun {
-  /** What it left behind. */
+  /** The resources that the run left behind. */
   readonly left: readonly string[];
   readonly pids: readonly number[];
 }
 
 export const isKilledRun = process.env[mark] !== undefined;
 
-/** Opens a lab and puts it to work: hosts run, one of them is frozen, a program is on their network. Ends only where it cannot. */
+/**
+ * Opens a lab with running hosts, freezes one, and starts a program on their network. Returns only if the lab cannot be
+ * opened.
+ */
 export async function awaitTheEnd(): Promise<void> {
   const parent = process.ppid;
-  // Whoever was to kill it may have been killed.
+  // Exits if the parent that should kill this run has died.
   setInterval(() => process.ppid === parent || process.exit(1), 500).unref();
   const opening = await openLab(() => process.stderr.write(`${boots}\n`), { names: ['etcd0', 'etcd1'] });
   if (opening.kind === 'unable') return;
@@ -36,10 +39,13 @@ export async function awaitTheEnd(): Promise<void> {
   });
 }
 
-/** Starts such a run and kills it: as soon as there is a process of its hosts, or when all is at work. undefined: it has ended by itself. */
+/**
+ * Starts a run and kills it, either as soon as a host process exists or once the lab is fully running. Returns
+ * undefined if the run exits first.
+ */
 export async function killedRun(file: string, when: 'booting' | 'atWork'): Promise<KilledRun | undefined> {
   const words = [join(checkout, 'node_modules', 'vitest', 'vitest.mjs'), 'run', '--project', 'hosts', file];
-  // A group of its own, so that the workers that it starts can be killed with it. It does not outlive this process.
+  // A separate process group lets its workers be killed with it. It does not outlive this process.
   const run = spawn('setpriv', ['--pdeathsig', 'KILL', process.execPath, ...words], {
     cwd: checkout,
     env: { ...process.env, [mark]: 'yes', [bayVariable]: String(bay.number) },

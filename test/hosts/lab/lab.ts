@@ -1,6 +1,7 @@
 /**
- * Real hosts on one machine, three of them or five, as systemd containers with the runbook's addresses, and a place beside them for the
- * coordinator. Needs root on a Debian 12 whose kernel lets it: where it cannot be had, it says why.
+ * Runs three or five hosts on one machine as systemd containers with the runbook's addresses, plus a network namespace
+ * for the coordinator. Requires root on Debian 12 and a kernel that allows containers, and otherwise reports the
+ * reason.
  */
 
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
@@ -21,7 +22,7 @@ export type LabOpening =
   /** This machine cannot run hosts. */
   | { readonly kind: 'unable'; readonly why: string };
 
-/** Programs of the lab and the Debian package of each. */
+/** The programs that the lab needs, and the Debian package of each. */
 const tools = {
   'systemd-nspawn': 'systemd-container',
   debootstrap: 'debootstrap',
@@ -33,20 +34,23 @@ const tools = {
   nft: 'nftables',
 };
 const installMsMax = 180_000;
-/** Two labs that begin at once wait for each other a little. */
+/** Shorter waits are not reported, because they are normal when two labs start at once. */
 const tellAfterMs = 5_000;
-/** The longest story of somebody else, with a root file system or packages to make. */
+/** Allows for the longest suite of another run, including building a root file system or packages. */
 const turnMsMax = 900_000;
 
-/** No reason to skip anything: the machine can run hosts. What they would run, or what an earlier run has left, is to be mended. */
+/**
+ * Fails the suite instead of skipping it. The machine can run hosts, but their software or an earlier run's leftovers
+ * need fixing.
+ */
 class LabFault extends Error {
   override readonly name = 'LabFault';
 }
 
 export interface LabOptions {
-  /** The runbook's three, if not said. */
+  /** Defaults to the runbook's three hosts. */
   readonly names?: readonly HostName[];
-  /** What each host has when it is first switched on: this checkout, if not said. */
+  /** Each host's software at first boot. Defaults to this checkout. */
   readonly equip?: (name: HostName) => Equipment;
   /** Pins the Debian release of hosts whose equipment names none. By default, the release rotates. */
   readonly release?: Release;
@@ -55,7 +59,7 @@ export interface LabOptions {
 const releaseOfRun =
   (process.env.ETCD_AGENT_TEST_DEBIAN as Release | undefined) ?? rotating<Release>(['bookworm', 'trixie']);
 
-/** Boots hosts, `prepare` having been called on each before it was first switched on. */
+/** Boots the hosts. `prepare` is called on each before its first boot. */
 export async function openLab(
   prepare: (host: Host) => void,
   { names = hostNames, equip = () => fromCheckout, release = releaseOfRun }: LabOptions = {},
@@ -69,15 +73,15 @@ export async function openLab(
     await oneAtATime('tools', installTools);
     lab = new Lab(lock, equip, release);
     await removeLeftovers(bay).catch((cause: Error) => {
-      const next = `next: look at what uses ${runDir}, at ip netns list and at /proc/mounts`;
-      throw new LabFault(`an earlier run of the lab cannot be removed: ${cause.message}\n${next}`, { cause });
+      const next = `next: check which processes use ${runDir}, ip netns list and /proc/mounts`;
+      throw new LabFault(`cannot clean up after an earlier lab run: ${cause.message}\n${next}`, { cause });
     });
     await makeCgroups();
     await makeNetwork();
     await lab.boot(names, (host) => prepared(host, prepare));
     return { kind: 'open', lab };
   } catch (error) {
-    // Why it cannot be opened is what matters, not that it cannot be closed either.
+    // A cleanup error must not hide the original error.
     await (lab === undefined ? lock.release() : lab.close()).catch(() => {});
     if (error instanceof LabFault) throw error;
     return { kind: 'unable', why: (error as Error).message.replace(/\s+/g, ' ') };
@@ -98,7 +102,7 @@ export class Lab {
     return this.made;
   }
 
-  /** Where the operator's coordinator keeps its state. */
+  /** The coordinator's state directory. */
   readonly stateDir = join(runDir, 'coordinator');
 
   host(name: HostName): Host {
@@ -115,7 +119,7 @@ export class Lab {
     await Promise.all(this.made.map((host) => host.boot()));
   }
 
-  /** Another machine with the disk that a copy holds, in the place of a host that this lab does not have. It is off. */
+  /** Creates a powered-off host from a disk copy, using a name that this lab does not have yet. */
   async clone(copy: string, name: HostName): Promise<Host> {
     const equipment = this.equip(name);
     const clone = await Host.clone(name, await this.below(equipment), equipment, copy);
@@ -124,12 +128,14 @@ export class Lab {
   }
 
   private async below({ layers, release = this.release }: Equipment): Promise<string> {
-    // Two labs that begin on a new machine, each with a release of its own, need not wait for each other.
+    // One lock per release, so that two labs can build different releases in parallel.
     const root = await oneAtATime(release, () => rootFileSystem(release));
     return oneAtATime('layers', () =>
       layered(root, layers).catch((cause: Error) => {
         if (!layers.includes('agent')) throw cause;
-        throw new LabFault(`hosts cannot be given the package etcd-agent: ${cause.message}`, { cause });
+        throw new LabFault(`cannot install the etcd-agent package for the hosts: ${cause.message}`, {
+          cause,
+        });
       }),
     );
   }
@@ -144,7 +150,7 @@ export class Lab {
     });
   }
 
-  /** Switches everything off and removes every trace but the root file system. */
+  /** Powers all hosts off and removes everything except the root file system. */
   async clear(): Promise<void> {
     await Promise.all(
       [...this.made, ...this.clones].filter((host) => host.isRunning).map((host) => host.powerCut()),
@@ -152,7 +158,7 @@ export class Lab {
     await removeLeftovers(bay);
   }
 
-  /** After it another run may open its lab. */
+  /** Clears the lab and releases its slot for another run. */
   async close(): Promise<void> {
     await this.clear();
     await this.lock.release();
@@ -167,9 +173,9 @@ function prepared(host: Host, prepare: (host: Host) => void): void {
   }
 }
 
-/** What labs of all bays share is made by one of them. */
+/** Serializes the creation of resources that all slots share. */
 async function oneAtATime<T>(what: string, make: () => Promise<T>): Promise<T> {
-  const lock = await waitForTurn(join(cache, `making-${what}`), 'making what hosts begin from');
+  const lock = await waitForTurn(join(cache, `making-${what}`), 'building the host images');
   try {
     return await make();
   } finally {
@@ -177,11 +183,11 @@ async function oneAtATime<T>(what: string, make: () => Promise<T>): Promise<T> {
   }
 }
 
-/** The names are the bay's: one lab at a time. */
+/** Only one lab at a time can use a slot's names. */
 async function waitForTurn(lockFile: string, purpose: string): Promise<FileLock> {
   const beganMs = performance.now();
   let told = false;
-  return until('another run of the hosts tests ends', turnMsMax, async () => {
+  return until('another run of the host tests finishes', turnMsMax, async () => {
     try {
       return { value: await acquireLock(lockFile, purpose) };
     } catch (error) {
@@ -199,7 +205,7 @@ function whatLacks(): string | undefined {
   if (process.getuid?.() !== 0) return 'it needs root: network namespaces, mounts and systemd-nspawn';
   const release = existsSync('/etc/os-release') ? readFileSync('/etc/os-release', 'utf8') : '';
   if (!/^ID=debian$/m.test(release) || !/^VERSION_ID="?12"?$/m.test(release))
-    return 'it needs Debian 12: the hosts are made from its packages, etcd 3.4 among them';
+    return 'it needs Debian 12: the hosts are built from its packages, including etcd 3.4';
   return undefined;
 }
 

@@ -1,6 +1,5 @@
 /**
- * What hosts have over the distribution, as layers of their root file systems: made once, and kept under a name that
- * follows from what is in them.
+ * File system layers that add software to the distribution. Each is built once and cached under a hash of its contents.
  */
 import { createHash } from 'node:crypto';
 import {
@@ -19,23 +18,23 @@ import { agentPackage } from './packages.js';
 import { cache, runDir } from './places.js';
 
 /**
- * `agent`: the package etcd-agent, installed as `apt install` leaves it. `dnf`: rpm, dnf and createrepo-c of this very Debian,
- * and no package installed with them. `patroni`: it, and a PostgreSQL that nobody has started.
+ * `agent`: the etcd-agent package, as `apt install` leaves it. `dnf`: Debian's rpm, dnf and createrepo-c, with no RPM
+ * installed. `patroni`: Patroni and a PostgreSQL that has never started.
  */
 export type LayerName = 'agent' | 'dnf' | 'patroni';
 
 interface Layer {
   readonly name: LayerName;
-  /** Follows from what is in it. */
+  /** A cache key derived from the contents. */
   readonly key: string;
-  /** Changes the root file system at `root`, a place to `chroot` to. */
+  /** Modifies the root file system at `root`, which can be used with `chroot`. */
   make(root: string): Promise<void>;
 }
 
-/** Half a minute, and more where others use the mirror too. */
+/** An installation takes 30 s, or longer if the mirror is busy. */
 const installMsMax = 300_000;
 
-/** The root file systems to lay over each other, the uppermost first, as overlayfs wants them. */
+/** Returns the layers for overlayfs's `lowerdir`, uppermost first. */
 export async function layered(root: string, names: readonly LayerName[]): Promise<string> {
   let below = root;
   for (const name of names) {
@@ -64,7 +63,7 @@ const layers: Readonly<Record<LayerName, () => Promise<Layer>>> = {
     ofPackages('patroni', ['patroni', 'postgresql'], (root) => {
       const settings = join(root, 'etc', 'postgresql-common');
       mkdirSync(settings, { recursive: true });
-      // Patroni makes its own.
+      // Patroni creates its own cluster.
       writeFileSync(join(settings, 'createcluster.conf'), 'create_main_cluster = false\n');
     }),
 };
@@ -79,7 +78,7 @@ function ofPackages(
     key: JSON.stringify(packages),
     async make(root) {
       before(root);
-      // This machine's apt fetches, from the archive that the root file system names; its dpkg installs.
+      // This machine's apt downloads from the root file system's sources, and the root file system's dpkg installs.
       const apt = [`-oDir=${root}`, `-oDPkg::Chroot-Directory=${root}`, '-oAPT::Sandbox::User=root'];
       const options = ['-oDPkg::Options::=--force-confold', '--no-install-recommends'];
       const timeoutMs = installMsMax;
@@ -93,14 +92,16 @@ function ofPackages(
   };
 }
 
-/** Path of the layer; it is made where it is not there yet, and takes the place of one of its name that was over the same. */
+/**
+ * Returns the layer's path. Builds the layer if it is missing, replacing older layers with the same name and release.
+ */
 async function layerOver(below: string, { name, key, make }: Layer): Promise<string> {
   const digest = createHash('sha256').update(`${below}\n${key}`).digest('hex').slice(0, 12);
-  // Each release has its own over it.
+  // Each release has its own layers.
   const prefix = `layer-${name}-${/root-(\w+)/.exec(below)?.[1]}-`;
   const layer = join(cache, `${prefix}${digest}`);
   if (existsSync(layer)) return layer;
-  // One that hosts of another bay run on stays.
+  // Keeps layers that hosts in another slot have mounted.
   const mounts = readFileSync('/proc/self/mounts', 'utf8');
   for (const old of readdirSync(cache).filter((each) => each.startsWith(prefix))) {
     if (!mounts.includes(join(cache, old))) rmSync(join(cache, old), { recursive: true, force: true });

@@ -1,6 +1,6 @@
 /**
- * The lab's network: a bridge in a namespace of its own, a namespace per host, and no route out of any of them. Nothing
- * that is sent to these addresses leaves the namespaces.
+ * The lab's network: a bridge in its own namespace, and one namespace per host. None has a route out, so no packet
+ * leaves the lab.
  */
 import { must, run } from './commands.js';
 import {
@@ -25,7 +25,7 @@ export async function makeNetwork(): Promise<void> {
   for (const host of fiveHostNames) await addHost(host);
 }
 
-/** Its own, or another one of the subnet. */
+/** Assigns the host's default address, or another one in the subnet. */
 export async function giveAddress(host: HostName, address: string = hostAddresses[host]): Promise<void> {
   await must('ip', ['-n', namespaceOf(host), 'addr', 'add', `${address}/${subnet.bits}`, 'dev', 'eth0']);
 }
@@ -35,7 +35,7 @@ export async function takeAddress(host: HostName): Promise<void> {
   await must('ip', ['-n', namespaceOf(host), 'addr', 'delete', own, 'dev', 'eth0']);
 }
 
-/** The bridge's end of a host's cable. */
+/** The bridge's end of the host's veth pair. */
 export function portOf(host: string): string {
   return `to-${host}`;
 }
@@ -65,7 +65,7 @@ async function addHost(host: HostName): Promise<void> {
   await ip('-n', namespace, 'link', 'set', 'eth0', 'up');
 }
 
-/** Ends whatever runs in a lab's namespaces and removes them; nothing happens where there are none. */
+/** Kills all processes in a lab's namespaces and removes the namespaces, if they exist. */
 export async function removeNetwork(of: Bay): Promise<void> {
   const there = new Set((await must('ip', ['netns', 'list'])).split('\n').map((line) => line.split(' ')[0]));
   for (const namespace of [...fiveHostNames, 'bridge'].map((name) => namespaceOf(name, of))) {
@@ -80,6 +80,6 @@ function endProcess(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL');
   } catch {
-    // It went with its host's first process.
+    // The process has already exited with its host's PID 1.
   }
 }

@@ -1,6 +1,4 @@
-/**
- * What an operator does with the real `coordinator` beside the hosts, and reads from it.
- */
+/** Operator actions and queries that use the real `coordinator` against the lab's hosts. */
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -18,12 +16,12 @@ export interface Finding {
   readonly next?: string;
 }
 
-/** By name, as they are written in the topology. */
+/** Values by setting name, as written in the topology. */
 type Settings = Readonly<Record<string, string>>;
 
 /**
- * The runbook's topology as `coordinator template` prints it, with the lab's hosts that it does not name too, but with keys
- * that take no minute to make, and with these values for settings of `healing:`.
+ * Runs `init` with the topology from `coordinator template`, extended with any other lab hosts. Uses ECDSA keys, which
+ * are fast to generate, and the given `healing:` settings.
  */
 export async function initialise(lab: Lab, healing: Settings = {}): Promise<void> {
   await initialiseFrom(
@@ -32,10 +30,10 @@ export async function initialise(lab: Lab, healing: Settings = {}): Promise<void
   );
 }
 
-/** The runbook's three files for cfssl, as they are. */
+/** The runbook's three cfssl files, unmodified. */
 const runbookFiles = ['etcd-root-ca-csr.json', 'etcd-csr.json', 'etcd-gencert.json'];
 
-/** As the runbook has it: its hosts, its timings, its files for cfssl and so its RSA keys of 4096 bits. */
+/** Runs `init` with the runbook's hosts, timings and cfssl files, and therefore with 4096-bit RSA keys. */
 export async function initialiseAsRunbook(lab: Lab, healing: Settings = {}): Promise<void> {
   const topology = await template(lab);
   expect(topology).toMatch(/^ *heartbeatInterval: 500ms /m);
@@ -44,7 +42,7 @@ export async function initialiseAsRunbook(lab: Lab, healing: Settings = {}): Pro
     copyFileSync(join(checkout, 'packages', 'pki', 'src', 'testdata', name), join(runDir, name));
   }
   const [before, pki] = topology.split(/^(?=pki:)/m) as [string, string];
-  // What the template says: these instead of the values above them.
+  // As the template instructs, the files replace the values above them.
   const files = pki
     .replace(/^ {2}(key|names|expiry):.*\n/gm, '')
     .replace(/^ {2}# (caCsr|csr|config):/gm, '  $1:');
@@ -82,15 +80,15 @@ async function initialiseFrom(lab: Lab, topology: string): Promise<void> {
   expect(await lab.coordinator(['init', '-f', file])).toMatchObject({ code: 0 });
 }
 
-/** A service that was started has not opened its door yet. */
+/** Waits for the agent's port, which is not yet open when the service has just started. */
 export async function listening(host: Host): Promise<void> {
-  await until(`the agent of ${host.name} listens`, 60_000, async () => {
+  await until(`the agent on ${host.name} listens`, 60_000, async () => {
     const { code, stderr } = await host.run('bash', '-c', 'exec 3<>/dev/tcp/127.0.0.1/2400');
     return code === 0 ? { value: true } : { notYet: stderr };
   });
 }
 
-/** Returns the token, which is of no use any more. */
+/** Returns the used token. */
 export async function enrol(
   lab: Lab,
   host: Host,
@@ -107,7 +105,7 @@ export async function check(lab: Lab): Promise<{ code: number | null; findings: 
   const { code, stdout, stderr } = await lab.coordinator(['check', '-o', 'json']);
   if (stdout === '') throw new Error(`coordinator check printed nothing: ${stderr}`);
   const { findings } = JSON.parse(stdout) as { findings: Finding[] };
-  // Of a node that was not reached there are no other findings.
+  // An unreachable node has no other findings.
   expect(findings.filter((finding) => finding.check === 'agent' && finding.result !== 'ok')).toEqual([]);
   return { code, findings };
 }
@@ -145,7 +143,7 @@ export async function healthy(lab: Lab): Promise<void> {
   });
 }
 
-/** By name: whether the coordinator reaches the agent. */
+/** Returns whether the coordinator can reach each agent, by node name. */
 export async function connected(lab: Lab): Promise<Record<string, boolean>> {
   return Object.fromEntries((await status(lab)).agents.map(({ name, connected }) => [name, connected]));
 }
@@ -156,11 +154,11 @@ export async function agentSeen(lab: Lab, name: string) {
 }
 
 /**
- * `coordinator status` finds nothing to complain of: healthy voters only, an entry for each node and no other. Returns their
- * member ids by name.
+ * Waits until `coordinator status` reports no problem, with exactly one healthy voter per node. Returns the member IDs
+ * by node name.
  */
 export async function whole(lab: Lab): Promise<Record<string, string>> {
-  return until('coordinator status is content', 60_000, async () => {
+  return until('coordinator status reports no problem', 60_000, async () => {
     const { code, members } = await status(lab);
     const names = members.map(({ name }) => name).sort();
     const all =
@@ -199,7 +197,7 @@ export interface HealEvent {
   readonly evidence?: Readonly<Record<string, unknown>>;
 }
 
-/** What agents have decided, done and refused since a moment of this machine's clock, which is that of the hosts too. */
+/** Returns the agents' events since `sinceMs`. The hosts share this machine's clock. */
 export async function eventsSince(lab: Lab, sinceMs: number): Promise<readonly HealEvent[]> {
   const { stdout } = await lab.coordinator(['events', '--since', '1h', '-o', 'json']);
   const { events } = JSON.parse(stdout) as { events: HealEvent[] };

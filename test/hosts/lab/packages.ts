@@ -1,4 +1,4 @@
-/** The real packages, made of this checkout as `npm run package` makes them; what has not changed is not made again. */
+/** Builds the real packages from this checkout, as `npm run package` does. Unchanged packages are not rebuilt. */
 import { join } from 'node:path';
 import { describe, must } from './commands.js';
 import type { Host } from './host.js';
@@ -10,24 +10,23 @@ interface AgentPackage {
   readonly version: string;
 }
 
-/** Two minutes on two busy cores, where there is nothing yet. */
+/** An uncached build takes two minutes on two busy cores. */
 const buildMsMax = 420_000;
 
 let own: Promise<string[]> | undefined;
 
-/** This checkout's own; looked for once by each test file. */
+/** The agent's packages for this checkout. The build runs once per test file. */
 export function agentPackage(): Promise<AgentPackage> {
   own ??= build([]);
   return own.then(find);
 }
 
-/** The .deb of the coordinator, likewise. */
+/** The coordinator's .deb, from the same build. */
 export async function coordinatorPackage(): Promise<string> {
   own ??= build([]);
   return named(await own, /^.*\/etcd-coordinator_.*_amd64\.deb$/)[0];
 }
 
-/** Its .rpm. */
 export async function coordinatorRpm(): Promise<string> {
   own ??= build([]);
   return named(await own, /^.*\/etcd-coordinator-[\d.]+-1\.x86_64\.rpm$/)[0];
@@ -35,7 +34,7 @@ export async function coordinatorRpm(): Promise<string> {
 
 let newer: Promise<AgentPackage> | undefined;
 
-/** The same program under a higher version number: what an upgrade installs. Packed without compression, which is quicker. */
+/** The same program with a higher version number, for upgrade tests. Uncompressed, for speed. */
 export function newerAgentPackage(): Promise<AgentPackage> {
   const out = join(cache, 'newer');
   newer ??= build(['--version', '99.0.0', '--out', out, '--level', '0', '--package', 'etcd-agent']).then(
@@ -53,17 +52,17 @@ export async function arm64Packages(): Promise<{ agentRpm: string; coordinatorDe
   };
 }
 
-/** A package is a hundred megabytes to unpack. */
+/** A package unpacks to about 100 MB. */
 export const packageMsMax = 180_000;
 
-/** Runs a package manager, or the like, that must succeed. */
+/** Runs a slow program that must succeed, such as a package manager. */
 export async function patient(host: Host, program: string, ...args: string[]): Promise<string> {
   const output = await host.runWith({ timeoutMs: packageMsMax }, program, ...args);
   if (output.code !== 0) throw new Error(`on ${host.name}: ${describe([program, ...args], output)}`);
   return output.stdout;
 }
 
-/** Prints a line for each package, which begins with its path. */
+/** The script prints one line per package, starting with its path. */
 async function build(options: readonly string[]): Promise<string[]> {
   const program = join(checkout, 'scripts', 'package.mjs');
   const output = await must(process.execPath, [program, ...options], { timeoutMs: buildMsMax });
@@ -78,6 +77,6 @@ function find(files: readonly string[]): AgentPackage {
 
 function named(files: readonly string[], pattern: RegExp): RegExpExecArray {
   const found = files.map((file) => pattern.exec(file)).find((match) => match !== null);
-  if (found === undefined) throw new Error(`npm run package made no ${pattern}: ${files.join(', ')}`);
+  if (found === undefined) throw new Error(`npm run package built no ${pattern}: ${files.join(', ')}`);
   return found;
 }

@@ -1,6 +1,6 @@
 /**
- * Cuts in the lab's network: what the bridge may not hand on, by the ports that packets come in and go out by. The coordinator
- * and the applications sit at the bridge itself, each with an address. What is cut off hears nothing of it, as behind a switch that died.
+ * Partitions the lab's network by filtering on the bridge's input and output ports. The coordinator and the
+ * applications each have an address on the bridge itself. Packets are dropped silently, as by a failed switch.
  */
 import { must } from './commands.js';
 import { portOf } from './network.js';
@@ -8,10 +8,10 @@ import { type HostName, labNamespace, subnet } from './places.js';
 
 export type Side = HostName | 'coordinator' | 'application';
 
-/** In the lab's own namespace, so that it goes with it. */
+/** The table is in the lab's namespace, so it is deleted with it. */
 const table = 'bridge cuts';
 
-/** No packet goes from any of these to any of those, nor, unless `oneWay`, back. Adds to the cuts that are there. */
+/** Drops packets from `from` to `to`, and in the other direction unless `oneWay` is set. Existing partitions remain. */
 export async function cut(
   from: readonly Side[],
   to: readonly Side[],
@@ -29,9 +29,9 @@ export async function cut(
   ]);
 }
 
-/** Every cut is mended. */
+/** Removes all partitions. */
 export async function mend(): Promise<void> {
-  // Adding first: a table that is not there cannot be deleted.
+  // Deleting a missing table fails, so it is added first.
   await nft([`add table ${table}`, `delete table ${table}`]);
 }
 

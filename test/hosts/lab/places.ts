@@ -1,7 +1,7 @@
 /**
- * Every name and path that a lab uses on the machine it runs on. What bears one of these names is the lab's own and
- * may be removed when a run begins; nothing else is touched. Names are the machine's, so they say which checkout's lab it
- * is, and in which of its bays: another checkout has its own beside this one.
+ * All names and paths that a lab uses on the test machine. Anything with one of these names belongs to the lab and may
+ * be removed when a run starts; nothing else is touched. The names are machine-wide, so they identify the checkout and
+ * the slot.
  */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
@@ -13,31 +13,31 @@ export const checkout = fileURLToPath(import.meta.url).replace(/\/test\/(dist\/)
 /** Ignored by git. */
 export const cache = join(checkout, '.cache', 'hosts');
 
-/** Where the checkout is seen inside a host, read-only. */
+/** The read-only mount point of the checkout on a host. */
 export const checkoutInHost = '/opt/etcd-agent';
 
-/** This machine's Node there, for what tests run of the checkout: no PATH has it. */
+/** The mount point of this machine's Node.js on a host, for running parts of the checkout. It is not on the PATH. */
 export const nodeInHost = '/opt/etcd-agent-node';
 
-/** Room for one lab. A checkout has as many labs at once as it has bays. */
+/** The resources of one lab. A checkout can run one lab per slot at a time. */
 export interface Bay {
-  /** From 1. */
+  /** Starts at 1. */
   readonly number: number;
-  /** What every name begins with that the lab gives to something on the machine. */
+  /** The prefix of every machine-wide name that the lab creates. */
   readonly prefix: string;
-  /** Layers of the hosts, the coordinator's state, console logs: made anew by every run. */
+  /** Holds the hosts' layers, the coordinator's state and the console logs. Every run recreates it. */
   readonly runDir: string;
-  /** One run at a time. */
+  /** Allows one run at a time. */
   readonly lockFile: string;
 }
 
 const baysMax = 2;
 export const bays: readonly Bay[] = Array.from({ length: baysMax }, (_, at) => bayOf(at + 1));
 
-/** Set for a run that is to have the bay of the one that starts it. */
+/** Makes a child run use its parent's slot. */
 export const bayVariable = 'ETCD_AGENT_TEST_BAY';
 
-/** This process's own: workers of vitest have numbers from 1. */
+/** This process's slot. vitest numbers its workers from 1. */
 export const bay: Bay =
   bays[(Number(process.env[bayVariable] ?? process.env.VITEST_POOL_ID ?? 1) - 1) % baysMax] ?? bays[0]!;
 export const { prefix, runDir } = bay;
@@ -45,7 +45,7 @@ export const { prefix, runDir } = bay;
 /** The network namespace of the bridge; the coordinator runs in it. */
 export const labNamespace = namespaceOf('bridge');
 
-/** Name of a host's network namespace, and of its machine as systemd-nspawn knows it. */
+/** The name of a host's network namespace, which is also its systemd-nspawn machine name. */
 export function namespaceOf(host: string, of = bay): string {
   return `${of.prefix}-${host}`;
 }
@@ -65,7 +65,7 @@ function bayOf(number: number): Bay {
   };
 }
 
-/** The coordinator has the one address, applications the other. */
+/** The coordinator and the applications have separate addresses. */
 export const subnet = { coordinator: '192.168.124.1', application: '192.168.124.2', bits: 24 };
 
 /** The hosts that a lab can have. */

@@ -1,11 +1,11 @@
-/** The journal that an agent keeps of a repair of its own member, read from outside the host. */
+/** Reads an agent's repair journal from outside the host. */
 import { readFileSync } from 'node:fs';
 import type { Host } from './host.js';
 
-/** There while a repair is under way. */
+/** Exists while a repair is in progress. */
 export const repairFile = '/var/lib/etcd-agent/repair.json';
 
-/** Resolves, with the stage, as soon as the host's journal of a repair is at one of these. */
+/** Resolves with the stage as soon as the host's repair journal reaches one of `stages`. */
 export async function repairReaches(
   host: Host,
   stages: readonly string[],
@@ -18,7 +18,7 @@ export async function repairReaches(
       last = (JSON.parse(readFileSync(host.path(repairFile), 'utf8')) as { stage: string }).stage;
       if (stages.includes(last)) return last;
     } catch {
-      // It has not begun, or ended a moment ago.
+      // The repair has not started, or has just finished.
     }
     await new Promise((resolve) => setTimeout(resolve, 5));
   }

@@ -1,7 +1,7 @@
 /**
- * The root file systems that hosts begin from, one for each Debian release: systemd and the distribution's etcd package, its
- * account and its unit included. Each is made once and kept, under a name that follows from what is in it. etcd is installed
- * and never started: what a host does with it is the test's business.
+ * The hosts' base root file systems, one per Debian release, with systemd and the distribution's etcd package,
+ * including its user and unit. Each is built once and cached under a hash of its contents. etcd is installed but never
+ * started.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
@@ -14,9 +14,12 @@ const packages = [
   'etcd-server',
 ];
 const disabledUnits = ['etcd.service', 'ssh.service'];
-/** They would run when they like and download what they like. */
+/** These timers would run and download at unpredictable times. */
 const maskedTimers = ['apt-daily', 'apt-daily-upgrade', 'dpkg-db-backup', 'e2scrub_all', 'fstrim'];
-/** A minute on two idle cores and a near mirror; both releases may be made at once, beside other tests. */
+/**
+ * A build takes a minute on two idle cores with a nearby mirror. Both releases may be built at once, alongside other
+ * tests.
+ */
 const makeMsMax = 600_000;
 
 /** Debian 12 has systemd 252 and etcd 3.4; Debian 13 has systemd 257 and etcd 3.5. */
@@ -29,9 +32,9 @@ interface Archive {
   readonly keyrings: readonly string[];
 }
 
-/** Its path; makes it where it is not there yet. */
+/** Returns the path of the root file system, and builds it if it is missing. */
 export async function rootFileSystem(release: Release): Promise<string> {
-  // A mirror has all releases, and each of their keys is in one keyring.
+  // A mirror serves all releases, and one keyring has all their keys.
   const archive = { ...(await ownArchive()), suite: release };
   const key = createHash('sha256')
     .update(JSON.stringify([archive.suite, packages, disabledUnits, maskedTimers]))
@@ -44,17 +47,19 @@ export async function rootFileSystem(release: Release): Promise<string> {
   for (const name of readdirSync(cache).filter((each) => each.startsWith(`root-${release}-`))) {
     rmSync(join(cache, name), { recursive: true, force: true });
   }
-  process.stderr.write(`hosts: making a Debian ${archive.suite} root file system, once (a minute or two)\n`);
+  process.stderr.write(
+    `hosts: building a Debian ${archive.suite} root file system, once (a minute or two)\n`,
+  );
   const half = `${root}.half`;
   await debootstrap(archive, half);
-  // A package enables its service; the release's preset would do it again on a first boot.
+  // A package enables its service on installation, and the release's preset would enable it again on a first boot.
   await must('systemctl', [`--root=${half}`, 'disable', ...disabledUnits]);
   await must('systemctl', [`--root=${half}`, 'mask', ...maskedTimers.map((name) => `${name}.timer`)]);
   renameSync(half, root);
   return root;
 }
 
-/** In a mount namespace of its own: what it mounts there goes with it, however it ends. */
+/** Runs in its own mount namespace, so that its mounts disappear however it exits. */
 async function debootstrap({ uri, suite, components, keyrings }: Archive, into: string): Promise<void> {
   const keyring = keyrings.find((path) => existsSync(path));
   await must(
@@ -72,7 +77,7 @@ async function debootstrap({ uri, suite, components, keyrings }: Archive, into: 
   );
 }
 
-/** As the setup finds it: the mirror that this machine's own apt uses. */
+/** Returns the mirror that this machine's apt uses, as detected by the setup script. */
 async function ownArchive(): Promise<Archive> {
   const module = (await import(join(checkout, 'scripts', 'setup', 'debian-mirror.mjs'))) as {
     ownArchive(): Archive | undefined;

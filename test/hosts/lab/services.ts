@@ -1,4 +1,4 @@
-/** What a test asks of a host's systemd. */
+/** Queries and controls a host's systemd. */
 import { expect } from 'vitest';
 import { until } from './commands.js';
 import type { Host } from './host.js';
@@ -27,20 +27,22 @@ export async function kill(host: Host, unit: string): Promise<void> {
   await host.must('sh', '-c', `kill -KILL ${await mainPid(host, unit)}`);
 }
 
-/** Waits until the unit has another main process than this one, whose port may still take connections while it dies. */
+/** Waits until the unit's main PID differs from `than`. The old process may still accept connections while it dies. */
 export function another(host: Host, unit: string, than: string, limitMs = 60_000): Promise<string> {
-  return until(`another process of ${unit}`, limitMs, async () => {
+  return until(`a new main process of ${unit}`, limitMs, async () => {
     const pid = await property(host, unit, 'MainPID');
     return pid !== '0' && pid !== than ? { value: pid } : { notYet: pid };
   });
 }
 
-/** For `until`. */
+/** Converts a comparison to a probe result for `until`. */
 export function asExpected(seen: string, expected: string) {
   return seen === expected ? { value: seen } : { notYet: seen };
 }
 
-/** Runs `program` in the host with the adapter as `services`; returns what it observed by `see(label)`. */
+/**
+ * Runs `program` on the host with the systemd adapter as `services`. Returns the observations recorded by `see(label)`.
+ */
 export async function callServices(host: Host, program: string): Promise<Record<string, unknown>> {
   const text = `
     import { existsSync, writeFileSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
- * A package of the agent that holds no program but runs the checkout's, so that a story can have it in any version at
- * once: its unit, the etcd user, and a restart of the agent when it is upgraded.
+ * A minimal agent package that runs the checkout's program, so that tests can build any version quickly. It installs
+ * the unit and the etcd user, and restarts the agent on upgrade.
  */
 import { chmodSync, copyFileSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -14,7 +14,7 @@ Architecture: amd64
 Maintainer: etcd-agent <root@localhost>
 Description: manages the etcd of this host
 `;
-/** While this is on a host, the package that is being installed gets no further than that. */
+/** The package's postinst script blocks while this file exists. */
 export const holdPackages = '/run/hold-packages';
 
 const afterInstall = `#!/bin/sh
@@ -28,7 +28,7 @@ const program = `#!/bin/sh
 exec /usr/bin/node ${checkoutInHost}/agent/bin/etcd-agent.js "$@"
 `;
 
-/** Its path. */
+/** Builds the package and returns its path. */
 export async function smallDeb(version: string): Promise<string> {
   const tree = join(runDir, 'deb', version);
   const put = (path: string, text: string, mode: number) => {
@@ -50,7 +50,7 @@ export async function smallDeb(version: string): Promise<string> {
   return file;
 }
 
-/** Makes the host have a repository of its own with this package, and forget every other. */
+/** Replaces the host's package sources with a local repository that contains this package. */
 export async function putIntoRepository(host: Host, deb: string): Promise<void> {
   const [text, sums] = [await must('dpkg-deb', ['--field', deb]), await must('sha256sum', [deb])];
   const size = statSync(deb).size;

@@ -1,6 +1,6 @@
 /**
- * ssh as an operator has it: a key, a configuration and known hosts of the test's own, all under its run directory. Nothing of
- * the developer's is read or written.
+ * The operator's ssh key, configuration and known hosts, all in the run directory. The developer's ssh files are never
+ * read or written.
  */
 import { spawn } from 'node:child_process';
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
@@ -17,14 +17,14 @@ const knownHosts = join(home, 'known_hosts');
 /** For `--ssh-config`. */
 export const sshConfig = join(home, 'config');
 
-/** While this is on a host, a copy that has begun goes no further. */
+/** An sftp transfer blocks while this file exists on the host. */
 const hold = '/run/hold-sftp';
 const held = `#!/bin/sh
 while [ -e ${hold} ]; do sleep 0.1; done
 exec /usr/lib/openssh/sftp-server
 `;
 
-/** The operator's key and configuration; no host is known. `perHost`: what the configuration says of one. */
+/** Creates the operator's key and configuration, with no known hosts. `perHost` adds ssh_config lines for a host. */
 export async function makeOperator(
   perHost: Partial<Record<keyof typeof hostAddresses, string>>,
 ): Promise<void> {
@@ -44,7 +44,7 @@ export async function makeOperator(
   writeFileSync(knownHosts, '');
 }
 
-/** Host keys of its own, sftp that can be held, and sshd. */
+/** Starts sshd with new host keys and an sftp server that can be paused. */
 export async function startSshd(host: Host): Promise<void> {
   host.write('/usr/local/bin/sftp-held', held);
   host.write('/etc/ssh/sshd_config.d/lab.conf', 'UseDNS no\nMaxStartups 100\n');
@@ -53,14 +53,14 @@ export async function startSshd(host: Host): Promise<void> {
   await host.must('sh', '-c', makeReady);
 }
 
-/** Lets the operator in as that account. */
+/** Authorizes the operator's key for the account. */
 export async function authorise(host: Host, account: string): Promise<void> {
   const script =
     'd=$(eval echo ~$1)/.ssh; mkdir -p -m 700 $d; echo "$2" > $d/authorized_keys; chown -R $1: $d';
   await host.must('sh', '-c', script, 'sh', account, (await must('cat', [`${key}.pub`])).trim());
 }
 
-/** As after the operator has looked at its fingerprint. */
+/** Adds the host's key to the known hosts. */
 export async function makeKnown(host: Host): Promise<void> {
   const hostKey = await host.must('cat', '/etc/ssh/ssh_host_ed25519_key.pub');
   appendFileSync(knownHosts, `${host.address} ${hostKey}\n`);
@@ -69,7 +69,7 @@ export async function makeKnown(host: Host): Promise<void> {
 export const holdCopies = (host: Host) => host.must('touch', hold);
 export const letCopiesGo = (host: Host) => host.must('rm', '-f', hold);
 
-/** Ends the processes in which sshd serves the account. They show as root's: only their status says whose they are. */
+/** Kills the account's sshd processes. They appear to belong to root, so the UID is read from their status file. */
 export async function cutConnections(host: Host, account: string): Promise<void> {
   const script = `uid=$(id -u "$1")
     for process in $(grep -l '^sshd$' /proc/[0-9]*/comm 2>/dev/null | cut -d / -f 3); do
@@ -78,28 +78,28 @@ export async function cutConnections(host: Host, account: string): Promise<void>
   await host.must('sh', '-c', script, 'sh', account);
 }
 
-/** Directories that an installation has made on the host and not removed. */
+/** Returns the upload directories that `install` has left on the host. */
 export async function roomsOn(host: Host): Promise<string[]> {
   const names = await host.must('find', '/var/tmp', '-maxdepth', '1', '-name', 'etcd-agent-install.*');
   return names.split('\n').filter((name) => name !== '');
 }
 
-/** Processes of the host that run this program, or a script of this name. */
+/** Returns the host's processes that run this program or a script with this name. */
 export async function processesOn(host: Host, program: string): Promise<string[]> {
-  // A pattern that does not match itself.
+  // The pattern must not match its own command line.
   const pattern = `${program.slice(0, -1)}[${program.slice(-1)}]`;
   const { stdout } = await host.run('sh', '-c', 'grep -l -- "$1" /proc/[0-9]*/cmdline', 'sh', pattern);
   return stdout.split('\n').filter((line) => line !== '');
 }
 
 export interface UnderWay {
-  /** What it has told of its progress. */
+  /** Returns the progress output so far. */
   said(): string;
   kill(signal: NodeJS.Signals): void;
   readonly ended: Promise<Output>;
 }
 
-/** The `coordinator` under way, to be interrupted. */
+/** Starts the `coordinator` in the background, so that a test can interrupt it. */
 export function startCoordinator(lab: Lab, args: readonly string[]): UnderWay {
   const program = join(checkout, 'coordinator', 'bin', 'coordinator.js');
   const words = ['netns', 'exec', labNamespace, process.execPath, program, '--state', lab.stateDir, ...args];

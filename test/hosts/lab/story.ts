@@ -1,12 +1,12 @@
 /**
- * A file of hosts tests is one story, told in order on one lab. Where this machine cannot run hosts it is skipped with the
- * reason, which is a failure where CI is set.
+ * Each host test file is one suite whose tests run in order on one lab. If this machine cannot run hosts, the suite is
+ * skipped with the reason, or fails if CI is set.
  */
 import { afterAll, afterEach, beforeEach, test } from 'vitest';
 import type { Host } from './host.js';
 import { type Lab, type LabOptions, openLab } from './lab.js';
 
-/** Boots the hosts, `prepare` having been called on each, and tells the story on them. */
+/** Calls `prepare` on each host, boots the hosts and defines the tests. */
 export async function story(
   prepare: (host: Host) => void,
   tell: (lab: Lab) => void,
@@ -16,9 +16,9 @@ export async function story(
   if (opening.kind === 'unable') return skipped(opening.why);
   const { lab } = opening;
   afterAll(() => lab.close());
-  // It is one story: what comes after a failure would only repeat it, slowly.
+  // Each test depends on the previous ones, so tests after a failure would only repeat it, slowly.
   let broken = false;
-  beforeEach(({ skip }) => skip(broken, 'an earlier part of the story failed'));
+  beforeEach(({ skip }) => skip(broken, 'an earlier test in this suite failed'));
   afterEach(({ task }) => {
     broken ||= task.result?.state === 'fail';
   });

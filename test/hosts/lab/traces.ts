@@ -1,6 +1,6 @@
 /**
- * What there is of this run's lab on the machine, by whatever sign: its names, and where its processes and mounts are.
- * Found without knowing what a lab has made, so that what its own removal forgets is seen.
+ * Finds this run's lab resources on the machine by name, namespace and path. It does not use the lab's own records, so
+ * it detects anything that the cleanup misses.
  */
 import {
   existsSync,
@@ -16,10 +16,10 @@ import { must } from './commands.js';
 import { cache, prefix, runDir } from './places.js';
 
 const namespaces = '/run/netns';
-/** systemd-nspawn's own, of the machines that it runs. */
+/** systemd-nspawn's runtime directory. */
 const machines = '/run/systemd/nspawn';
 
-/** One line each; none: nothing is left. */
+/** Returns one line per remaining resource. */
 export async function traces(): Promise<string[]> {
   return [
     ...labProcesses().map(({ pid, words }) => `process ${pid}: ${words}`),
@@ -33,7 +33,7 @@ export async function traces(): Promise<string[]> {
   ];
 }
 
-/** Processes of the hosts, of what runs them, and of what was started beside them on their network. */
+/** Returns the hosts' processes, their systemd-nspawn processes and any others in the lab's network namespaces. */
 export function labProcesses(): { readonly pid: number; readonly words: string }[] {
   const networks = new Set(named(namespaces).map((name) => statSync(join(namespaces, name)).ino));
   return readdirSync('/proc')
@@ -48,7 +48,7 @@ export function labProcesses(): { readonly pid: number; readonly words: string }
           readFileSync(`/proc/${name}/cgroup`, 'utf8').includes(`/${prefix}-`);
         return isOurs ? [{ pid: Number(name), words }] : [];
       } catch {
-        // It has ended.
+        // The process has exited.
         return [];
       }
     });
@@ -61,7 +61,7 @@ function mounts(): string[] {
     .filter((path) => path.startsWith(`${runDir}/`) || path.startsWith(`${namespaces}/${prefix}-`));
 }
 
-/** They outlive the mount through which they were made, so they are looked for through another one. */
+/** Control groups outlive the mount that created them, so this lists them through a new mount. */
 async function controlGroups(): Promise<string[]> {
   const hierarchy = mkdtempSync(join(cache, 'cgroups-'));
   await must('mount', ['-t', 'cgroup2', 'cgroup2', hierarchy]);

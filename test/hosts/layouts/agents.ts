@@ -11,7 +11,7 @@ import { type Client, connectionOptions, onAll } from './layout.js';
 
 export const topologyFile = join(runDir, 'cluster.yaml');
 
-/** Pass this to `story` as `prepare`, so that `coordinator install` finds no agent. */
+/** Pass this to `hostSuite` as `prepare`, so that `coordinator install` finds no agent. */
 export function withoutAgent(host: Host): void {
   rmSync(host.path('/usr/bin/etcd-agent'), { force: true });
   // Reading the package lists would take apt several seconds.

@@ -1,4 +1,4 @@
-/** Records what `adopt inspect` must not change and `adopt undo` must restore. */
+/** Records the host state that `adopt inspect` must not change and `adopt undo` must restore. */
 import type { Lab } from '../lab/lab.js';
 import { type ForeignCluster, onAll } from './layout.js';
 

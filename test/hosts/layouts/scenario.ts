@@ -1,4 +1,4 @@
-/** The tests that all layouts share. Each function registers the next tests of a story. */
+/** The tests that all layouts share. Each function registers the next tests of a suite. */
 import { afterAll, afterEach, expect, test } from 'vitest';
 import { until } from '../lab/commands.js';
 import type { Host } from '../lab/host.js';
@@ -8,7 +8,7 @@ import { type Layout, onAll } from './layout.js';
 
 export const etcdPids = ({ lab }: Adoption) => onAll(lab, (host) => host.must('pgrep', '-x', 'etcd'));
 
-/** Builds the cluster. After every test of the story, checks that no write has failed permanently or was lost. */
+/** Builds the cluster. After every test of the suite, checks that no write has failed permanently or was lost. */
 export function startsCluster(adoption: Adoption, layout: Layout): void {
   afterEach(async ({ task }) => {
     if (task.result?.state === 'pass') await adoption.writer.verify();

@@ -1,4 +1,4 @@
-/** What is done to a host, each as one function. What heals it is the agents' own. */
+/** Faults to inject on a host, one function each. Recovery is left to the agents. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { memberIdFromUint64 } from '@etcd-agent/etcd';
@@ -17,19 +17,19 @@ export function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** By its own process: systemd starts it again. */
+/** Signals the process directly instead of stopping the unit, so systemd restarts it. */
 export async function signalEtcd(host: Host, signal: 'KILL' | 'TERM' | 'STOP'): Promise<void> {
   await host.must('sh', '-c', `kill -${signal} ${await mainPid(host, 'etcd')}`);
 }
 
-/** Everything is deleted at one stroke: an etcd that is started while files are going would see some of them. */
+/** Removes the data atomically, because an etcd that started during the deletion would see some of the files. */
 export async function wipe(host: Host, etcd: 'running' | 'killed'): Promise<void> {
   const end = etcd === 'killed' ? `kill -KILL ${await mainPid(host, 'etcd')}` : ':';
   await host.must('sh', '-c', `set -e; mv ${dataDir} ${dataDir}.taken; ${end}; rm -rf ${dataDir}.taken`);
 }
 
 export async function corruptWal(host: Host): Promise<void> {
-  // Killed first, it would be started again while its files are being changed.
+  // If etcd were killed first, systemd would restart it while its files are being changed.
   await signalEtcd(host, 'STOP');
   flipBytes(host.path(walDir(dataDir)), writtenKeys);
   await signalEtcd(host, 'KILL');
@@ -57,13 +57,13 @@ export function regainAddress(host: Host): Promise<void> {
   return giveAddress(host.name);
 }
 
-/** The host is cut off from everybody: the other hosts, the coordinator, the application. */
+/** Partitions the host from the other hosts, the coordinator and the application. */
 export function silence(host: Host, { hosts }: HostsWorld): Promise<void> {
   const others: Side[] = hosts.filter((each) => each !== host).map(({ name }) => name);
   return cut([host.name], [...others, 'coordinator', 'application']);
 }
 
-/** A fresh disk, and what docs/maintenance.md tells an operator to do then. */
+/** Gives the host a fresh disk, and follows the procedure in docs/maintenance.md. */
 export async function reinstall(host: Host, { lab }: HostsWorld, forMs: number): Promise<void> {
   await host.powerCut();
   await host.reinstall();
@@ -76,7 +76,8 @@ export async function reinstall(host: Host, { lab }: HostsWorld, forMs: number):
 }
 
 /**
- * A copy of the host's disk, once the cluster has gone on so far that these others will notice it, by default all. For `rollBack`.
+ * Copies the host's disk for `rollBack`, and waits until `others` (by default all peers) have recorded enough progress
+ * to detect a rollback.
  */
 export async function copyDisk(
   host: Host,
@@ -97,14 +98,14 @@ export async function copyDisk(
   return copy;
 }
 
-/** The host loses power and comes back with the older disk, on which its agent remembers no more than etcd does. */
+/** The host loses power and boots from the older disk, so its agent's state is rolled back along with etcd's. */
 export async function rollBack(host: Host, copy: string): Promise<void> {
   await host.powerCut();
   await host.restoreDisk(copy);
   await host.boot();
 }
 
-/** The agent ends and its unit starts it again `forMs` later. */
+/** Kills the agent and starts it again after `forMs`. */
 export async function killAgent(host: Host, forMs: number): Promise<void> {
   await host.must('systemctl', 'kill', '--signal=KILL', 'etcd-agent');
   await host.must('systemctl', 'stop', 'etcd-agent');
@@ -112,7 +113,7 @@ export async function killAgent(host: Host, forMs: number): Promise<void> {
   await host.must('systemctl', 'start', 'etcd-agent');
 }
 
-/** A new, empty file system of that many MiB is mounted in the place of the data, which is moved away, and etcd is killed. */
+/** Moves the data away, mounts an empty file system of the given size in its place, and kills etcd. */
 export async function newDisk(host: Host, mebibytes: number): Promise<void> {
   const pid = await mainPid(host, 'etcd');
   const nodeAddress = `mv ${dataDir} ${dataDir}.before; mkdir ${dataDir}`;

@@ -1,6 +1,6 @@
 /**
- * A bootstrapped cluster on booted hosts, to break and to watch heal, while an application writes through every member from
- * beginning to end. What is done to hosts is in faults.ts; here is what must hold during every fault and after it.
+ * A bootstrapped cluster on booted hosts, with an application that continuously writes through every member. This file
+ * checks the invariants during and after each fault; faults.ts injects the faults.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { expect } from 'vitest';
@@ -17,7 +17,7 @@ import { type Sight, unwhole, watchLists } from './member-lists.js';
 export const dataDir = '/var/lib/etcd/default.etcd';
 const permit = 'run/etcd-agent/may-start-empty';
 
-/** Short, so that a story does not wait; `hold: 0s` lets one node be repaired again and again. */
+/** Short timeouts keep the tests fast. `hold: 0s` allows repeated repairs of one node. */
 export const impatient = {
   watch: '2s',
   hang: '5s',
@@ -29,13 +29,13 @@ export const impatient = {
   repairsPerDayMax: '100',
 } as const;
 
-/** A modest load: what is looked for is a write that is missing. */
+/** A light load is enough to detect lost writes. */
 const pauseMs = 500;
-/** A repair on an idle machine takes two seconds, and the boot of a host two; others may want this machine as well. */
+/** A repair and a boot each take two seconds on an idle machine, but the machine may be busy. */
 const healedMsMax = 90_000;
 
 export interface RoundEnd {
-  /** Hosts that must be another member afterwards; all others must be the same. */
+  /** The hosts whose member must be replaced. All others must keep their member ID. */
   readonly replaced?: readonly Host[];
   readonly withinMs?: number;
 }
@@ -46,7 +46,7 @@ export class HostsWorld {
     readonly application: Application,
   ) {}
 
-  /** Agents are switched on and enrolled, the cluster bootstrapped. `coordinator init` was done. */
+  /** Starts and enrolls the agents, and bootstraps the cluster. `coordinator init` must have run. */
   static async start(lab: Lab): Promise<HostsWorld> {
     await Promise.all(lab.hosts.map((host) => host.must('systemctl', 'enable', '--now', 'etcd-agent')));
     for (const host of lab.hosts) {
@@ -67,7 +67,7 @@ export class HostsWorld {
     return this.lab.host(name);
   }
 
-  /** The host whose member leads now, waited for. */
+  /** Waits for a leader and returns its host. */
   leader(): Promise<Host> {
     return until('a leader', healedMsMax, async () => {
       const sights = await this.observe();
@@ -76,30 +76,30 @@ export class HostsWorld {
     });
   }
 
-  /** Each member's id by the name of its host, where it answers. */
+  /** Returns the member IDs by host name, with undefined for a member that does not respond. */
   async ids(): Promise<Readonly<Record<string, string | undefined>>> {
     return Object.fromEntries((await this.observe()).map(({ host, id }) => [host.name, id]));
   }
 
-  /** The same, waited for where one does not answer at once. */
+  /** Like `ids`, but waits until every member responds. */
   private everyId(): Promise<Readonly<Record<string, string | undefined>>> {
-    return until('an id of every member', healedMsMax, async () => {
+    return until('the ID of every member', healedMsMax, async () => {
       const ids = await this.ids();
       return Object.values(ids).includes(undefined) ? { notYet: JSON.stringify(ids) } : { value: ids };
     });
   }
 
-  /** Waits until every host has a healthy voter, of which all of them know, and nothing is under way. */
+  /** Waits until every host has a healthy voter that all members list, and no repair is in progress. */
   async whole(withinMs: number): Promise<void> {
-    await until('a whole cluster', withinMs, async () => {
+    await until('a healthy cluster', withinMs, async () => {
       const why = unwhole(await this.observe()) ?? this.underWay();
       return why === undefined ? { value: undefined } : { notYet: why };
     });
   }
 
   /**
-   * One round: `fault` happens, and in time the cluster is whole again. All the while at most one entry may be in flight and no
-   * node may have two; afterwards every acknowledged write is there, on each member, and all hold the same.
+   * Injects `fault` and waits for the cluster to recover. Throughout, at most one member may be unstarted or a learner,
+   * and no node may have two entries. Afterward, all members must have every acknowledged write and identical data.
    */
   async round(
     fault: () => Promise<void>,
@@ -114,19 +114,21 @@ export class HostsWorld {
       await until('the new members', withinMs, async () => {
         const ids = await this.ids();
         const waited = replaced.filter(({ name }) => ids[name] === undefined || ids[name] === before[name]);
-        return waited.length === 0 ? { value: ids } : { notYet: `${waited.map(({ name }) => name)} is not` };
+        return waited.length === 0
+          ? { value: ids }
+          : { notYet: `${waited.map(({ name }) => name)} not replaced` };
       });
       await this.whole(withinMs);
       for (const host of this.hosts) await this.application.writesThrough(host, mendedMs, withinMs);
       const { currentTestName = '' } = expect.getState();
       told(
-        `${currentTestName}: whole ${seconds(mendedMs)} after it was done, ${seconds(beganMs)} after its begin`,
+        `${currentTestName}: healthy ${seconds(mendedMs)} after the fault ended, ${seconds(beganMs)} after it began`,
       );
-      expect(await watch.stop(), 'what was wrong with member lists meanwhile').toEqual([]);
+      expect(await watch.stop(), 'member list violations during the round').toEqual([]);
       const after = await this.everyId();
       for (const host of this.hosts) {
         const isAnother = after[host.name] !== before[host.name];
-        expect(isAnother, `${host.name} is another member now`).toBe(replaced.includes(host));
+        expect(isAnother, `${host.name} has a new member ID`).toBe(replaced.includes(host));
       }
       await this.nothingLost();
     } catch (error) {
@@ -148,19 +150,19 @@ export class HostsWorld {
     const hashes = await Promise.all(
       this.hosts.map((host) => this.application.answer('hash', host, header.revision)),
     );
-    expect(new Set(hashes).size, 'different stores').toBe(1);
+    expect(new Set(hashes).size, 'distinct key hashes').toBe(1);
   }
 
-  /** Waits until the agents of these others have written down that the host's member has gone beyond an index of its log. */
+  /** Waits until the agents of `others` have recorded that the host's member is past the log index `index`. */
   async remembered(host: Host, memberId: string, index: number, others: readonly Host[]): Promise<void> {
-    await until(`the peers remember that ${host.name} has gone on`, 60_000, async () => {
+    await until(`the peers record the progress of ${host.name}`, 60_000, async () => {
       const known = others.map((other) => positionOn(other, memberId));
       if (known.every((each) => each > index)) return { value: undefined };
-      return { notYet: `${known}, more than ${index} is wanted` };
+      return { notYet: `${known}, expected more than ${index}` };
     });
   }
 
-  /** What agents have recorded last, for a person to read. */
+  /** Returns the agents' recent events, for failure messages. */
   async events(): Promise<string> {
     const { stdout, stderr } = await this.lab.coordinator(['events', '--limit', '60']);
     return `${stdout}${stderr}`;
@@ -188,15 +190,15 @@ export class HostsWorld {
 
   private underWay(): string | undefined {
     const off = this.hosts.find((host) => !host.isRunning);
-    if (off !== undefined) return `${off.name} is switched off`;
+    if (off !== undefined) return `${off.name} is powered off`;
     const repaired = this.hosts.find((host) => existsSync(host.path(repairFile)));
-    if (repaired !== undefined) return `a repair of ${repaired.name} is under way`;
+    if (repaired !== undefined) return `a repair of ${repaired.name} is in progress`;
     const permitted = this.hosts.find((host) => existsSync(host.runPath(permit)));
     return permitted === undefined ? undefined : `${permitted.name} has a permit to start empty`;
   }
 }
 
-/** The highest index at which the host's agent has seen the member, as it has it on disk; 0 where it has none. */
+/** Returns the member's highest log index that the host's agent has recorded on disk, or 0 if there is none. */
 function positionOn(host: Host, memberId: string): number {
   const file = host.path('/var/lib/etcd-agent/positions.json');
   if (!existsSync(file)) return 0;
@@ -206,7 +208,7 @@ function positionOn(host: Host, memberId: string): number {
   return Number(members.find((each) => each.memberId === memberId)?.index ?? 0);
 }
 
-/** Not a limit: on a busy machine everything takes its time. */
+/** Prints progress and durations. Durations have no limit, because the machine may be busy. */
 export function told(what: string): void {
   process.stderr.write(`hosts: ${what}\n`);
 }

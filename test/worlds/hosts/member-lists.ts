@@ -1,10 +1,10 @@
-/** What members say of the membership: what is whole, and what may never be seen whatever is broken. */
+/** Checks the members' own member lists, both for health and for invariants that must hold under any fault. */
 import type { Answers, Application } from '../../hosts/lab/application.js';
 import type { Host } from '../../hosts/lab/host.js';
 
 type List = NonNullable<Answers['members']['members']>;
 
-/** What one member says of itself; `silent`: why it says nothing. */
+/** One member's view of the cluster. `silent` is the error if it did not respond. */
 export interface Sight {
   readonly host: Host;
   readonly id?: string;
@@ -13,10 +13,10 @@ export interface Sight {
   readonly silent?: string;
 }
 
-/** Between two observations: each takes CPU from what is looked at. */
+/** The polling interval. Each poll takes CPU from the cluster under test. */
 const watchMs = 700;
 
-/** Why the cluster is not whole: every host one started voter, in the lists of all; undefined: it is. */
+/** Returns why the cluster is unhealthy, or undefined if every member lists one started voter per host. */
 export function unwhole(sights: readonly Sight[]): string | undefined {
   for (const { host, id, list, leader, silent } of sights) {
     if (id === undefined || list === undefined) return `${host.name}: ${silent}`;
@@ -28,7 +28,7 @@ export function unwhole(sights: readonly Sight[]): string | undefined {
   return undefined;
 }
 
-/** Looks at every member's own list all the time; `stop` returns what was never to be seen. */
+/** Polls every member's list continuously. `stop` returns the invariant violations. */
 export function watchLists(
   application: Application,
   hosts: readonly Host[],
@@ -40,7 +40,7 @@ export function watchLists(
       const { members = [] } = await application.ask('members', host);
       for (const each of problemsOf(members)) wrong.add(`${host.name}: ${each}`);
     } catch {
-      // It does not answer.
+      // The member is not responding.
     }
   };
   const watching = (async () => {

@@ -1,30 +1,30 @@
-/** The draw alone: what the rounds do is told on booted hosts. */
+/** Tests only the random selection. test/hosts/rounds.test.ts runs the rounds on booted hosts. */
 import { expect, test } from 'vitest';
 import { drawRounds, strikeKinds } from './rounds.js';
 
 const hosts = ['a', 'b', 'c', 'd', 'e'];
 const seeds = Array.from({ length: 50 }, (_, at) => String(at));
 
-test('a seed gives the same rounds again, and a longer run begins like a shorter one', () => {
+test('the same seed gives the same rounds, and a shorter run is a prefix of a longer one', () => {
   expect(drawRounds('1', 40, hosts).slice(0, 20)).toEqual(drawRounds('1', 20, hosts));
   expect(drawRounds('2', 20, hosts)).not.toEqual(drawRounds('1', 20, hosts));
 });
 
-test('twenty rounds have a strike of each kind', () => {
+test('twenty rounds include every kind of fault', () => {
   for (const seed of seeds) {
     const kinds = drawRounds(seed, 20, hosts).flatMap(({ strikes }) => strikes.map(({ kind }) => kind));
     expect(strikeKinds.filter((kind) => !kinds.includes(kind))).toEqual([]);
   }
 });
 
-test('no round takes the quorum of five: one host is struck, or two different ones', () => {
+test('each round affects one host or two different ones, so five members keep quorum', () => {
   const rounds = seeds.flatMap((seed) => drawRounds(seed, 20, hosts));
   const sizes = rounds.map(({ strikes }) => new Set(strikes.map(({ on }) => on)).size);
   expect(rounds.map(({ strikes }) => strikes.length)).toEqual(sizes);
   expect([...new Set(sizes)].sort()).toEqual([1, 2]);
 });
 
-test('some round cuts a host off while the data of another is gone', () => {
+test('some round partitions one host while the data of another is wiped', () => {
   const texts = seeds.flatMap((seed) => drawRounds(seed, 20, hosts).map(({ text }) => text));
   expect(texts.filter((text) => /cut off; .*wiped/.test(text)).length).toBeGreaterThan(0);
 });

@@ -1,10 +1,10 @@
 /**
- * Random rounds on five hosts: each strikes one host or two at once, so that a quorum is left whatever is done to them. Which
- * ones follows from a seed; all kinds come before one of them comes again.
+ * Draws rounds of random faults for five hosts from a seed. Each round affects one or two hosts, so quorum is always
+ * kept. Every kind of fault is drawn once before any is repeated.
  */
 import { SimChance } from '../simulated/chance.js';
 
-/** Each leaves the host's member as it was. */
+/** The host keeps its member after these faults. */
 const mild = [
   'etcd is killed',
   'etcd is told to end',
@@ -18,7 +18,7 @@ const mild = [
   'it is cut off',
   'it hears and is not heard',
 ] as const;
-/** After each of these the host has another member. */
+/** The host's member is replaced after these faults. */
 const replacing = [
   'the data is wiped',
   'the log is corrupted',
@@ -26,14 +26,14 @@ const replacing = [
   'an older disk comes back',
   'it is reinstalled',
 ] as const;
-/** Cuts are mended together, and what an operator does takes hosts that can be reached: such a round has one strike. */
+/** These faults run alone, because all partitions are healed together and operator commands need reachable hosts. */
 const alone: readonly StrikeKind[] = [
   'it is cut off',
   'it hears and is not heard',
   'an older disk comes back',
   'it is reinstalled',
 ];
-/** Beside a host that is cut off a repair must wait until that one is back. */
+/** These faults can be combined with a partition. A repair must then wait until the partitioned host is back. */
 const besideCut: readonly StrikeKind[] = ['the data is wiped', 'etcd is killed'];
 const twoAtOnce = 0.35;
 
@@ -47,7 +47,7 @@ interface Strike<Name> {
 
 export interface Round<Name> {
   readonly number: number;
-  /** For the name of a test. */
+  /** The test title. */
   readonly text: string;
   readonly strikes: readonly Strike<Name>[];
 }

@@ -1,4 +1,4 @@
-/** What each strike of a random round does to a booted host. */
+/** Injects each fault of a random round on a booted host. */
 import type { Host } from '../../hosts/lab/host.js';
 import { cut, mend } from '../../hosts/lab/partition.js';
 import { repairReaches } from '../../hosts/lab/repair.js';
@@ -18,7 +18,7 @@ import {
 import type { HostsWorld } from './hosts-world.js';
 import { isReplacing, type Round, type StrikeKind } from './rounds.js';
 
-/** Longer than an election, and than an agent needs to say that a host is silent. */
+/** Longer than an election, and long enough for an agent to report an unresponsive host. */
 const cutMs = 6_000;
 const offMs = 1_000;
 const repairMsMax = 60_000;
@@ -67,7 +67,7 @@ const strikes: Strikes = {
   'it is reinstalled': (host, world) => reinstall(host, world, 0),
 };
 
-/** Strikes all at once, and waits until the cluster is whole and nothing is lost. */
+/** Injects the round's faults concurrently, waits for recovery and checks that no write is lost. */
 export async function runRound(world: HostsWorld, round: Round<Host['name']>): Promise<void> {
   const struck = round.strikes.map(({ kind, on }) => ({ kind, host: world.host(on) }));
   await world.round(
