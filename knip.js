@@ -38,6 +38,7 @@ export default {
         'integration/**/*.ts',
         'bench/*.ts',
         'hosts/bench/*.ts',
+        'schedule/index.ts',
         'selinux/main.ts',
         'worlds/browser/{install,screenshot}.ts',
         'worlds/careless/main.ts',

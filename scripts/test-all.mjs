@@ -1,44 +1,38 @@
-// npm run test:all [-- vitest arguments]: every test that `npm test` leaves: booted hosts, real etcds of each version, long simulations and
-// new random ones. Arguments choose among all tests, and then nothing else is run. Exit code 0 only when all passed.
-import { runInTerminal } from './setup/child.mjs';
-import { runScript } from './setup/failure.mjs';
+// npm run test:all [-- --shard N|auto] [--rotation N|auto] [--list]: runs the jobs of test/jobs.ts.
+// File filters and Vitest options select among all tests instead. Exits with code 0 only if every test passed.
+import { runtimeOrOwn } from '../packaging/runtime.mjs';
+import { Failure, runScript } from './setup/failure.mjs';
 import { prepare } from './setup/prepare.mjs';
-import { runChosen } from './setup/run-chosen.mjs';
-import { runWhole } from './setup/run-whole.mjs';
-
-process.env.ETCD_AGENT_TEST_COMMAND = 'npm run test:all';
+import { argsOf, conclude, runVitest } from './setup/vitest.mjs';
 
 await runScript(async () => {
-  const chosen = process.argv.slice(2);
-  if (chosen.length === 0 || chosen.some((word) => word.includes('kube'))) {
-    await prepare();
-    await runInTerminal(process.execPath, ['test/dist/worlds/kubernetes/install.js']);
-  }
-  if (chosen.length === 0 || chosen.some((word) => word.includes('glibc'))) {
-    await prepare();
-    await runInTerminal(process.execPath, ['test/dist/worlds/userland/install.js']);
-  }
-  if (chosen.length === 0 || chosen.some((word) => word.includes('migrate'))) {
-    await prepare();
-    await runInTerminal(process.execPath, ['test/dist/worlds/legacy/install.js']);
-  }
-  if (chosen.length === 0 || chosen.some((word) => /s3|offsite|backup|remote|total-loss/.test(word))) {
-    await prepare();
-    await runInTerminal(process.execPath, ['test/dist/worlds/s3/install.js']);
-  }
-  if (chosen.length === 0 || chosen.some((word) => word.includes('page'))) {
-    await prepare();
-    await runInTerminal(process.execPath, ['test/dist/worlds/browser/install.js']);
-  }
-  if (chosen.length === 0 || chosen.some((word) => word.includes('prometheus'))) {
-    await prepare();
-    await runInTerminal(process.execPath, ['test/dist/worlds/prometheus/install.js']);
-  }
-  if (chosen.length > 0) return runChosen(chosen);
-  return runWhole({
-    run: 'all',
-    says: 'What npm test leaves: almost an hour on two idle cores.',
-    // `timed` compares what etcd does by the second: beside no other etcd.
-    waiting: [['hosts', 'integration-waiting'], 'integration', 'timed'],
-  });
+  await prepare();
+  const schedule = await import('../test/dist/schedule/index.js');
+  const options = readOptions(schedule);
+  if (options.list) return schedule.printJobs(options.shard);
+  const startedMs = performance.now();
+  process.env.ETCD_AGENT_TEST_COMMAND = `npm run test:all -- --rotation ${options.rotation}`;
+  const jobs = schedule.selectJobs(options);
+  if (options.vitestArgs.length === 0) console.log(schedule.describeRun(options, jobs));
+  const { etcd, missing } = await prepare({ forTests: true });
+  await schedule.installTools(jobs.map(({ file }) => file));
+  const env = {
+    ...process.env,
+    ETCD_BIN: etcd,
+    ETCD_AGENT_TEST_ROTATION: String(options.rotation),
+    ETCD_AGENT_TEST_RUNTIME: await runtimeOrOwn(),
+  };
+  if (options.vitestArgs.length > 0)
+    return conclude(['chosen'], [await runVitest('chosen', options.vitestArgs, env)], { missing });
+  const results = await schedule.runJobs(jobs, { env, vitestArgs: argsOf });
+  const [names, codes] = [results.map(({ name }) => name), results.map(({ code }) => code)];
+  return conclude(names, codes, { missing, startedMs });
 });
+
+function readOptions({ parseOptions, readCommit }) {
+  try {
+    return parseOptions(process.argv.slice(2), readCommit);
+  } catch (error) {
+    throw new Failure({ what: error.message, next: 'npm run test:all -- --shard 1 --rotation 0' });
+  }
+}

@@ -5,6 +5,8 @@ import { Failure, runScript } from './setup/failure.mjs';
 import { prepare } from './setup/prepare.mjs';
 import { conclude, runVitest } from './setup/vitest.mjs';
 
+process.env.ETCD_AGENT_TEST_COMMAND = 'npm run test:hosts --';
+
 await runScript(async () => {
   const { seed, rounds, others } = options(process.argv.slice(2));
   if (rounds !== undefined && !/^[1-9]\d{0,4}$/.test(rounds))

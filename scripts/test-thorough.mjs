@@ -1,42 +1,32 @@
-// npm run test:thorough -- [vitest arguments]: what the other runs sample, whole: every simulated step and scenario, every row on booted
-// hosts and with real etcds, and those of healing, restoring, recovering, room and certificates on each version of etcd. And what rpmlint and
-// lintian say of the packages. Arguments choose among the tests with real etcds, which are then run on each version, and nothing
-// else. Exit code 0 only when all tests passed.
+// npm run test:thorough: runs every shard in rotations 0 and 1, which cover both Debian releases, then the version-dependent tests
+// on every etcd version, and lints the packages. With arguments, runs only the selected integration tests on every etcd version.
+// Exits with code 0 only if everything passed.
 import { runInTerminal } from './setup/child.mjs';
 import { cachedEtcds } from './setup/etcd.mjs';
 import { runScript } from './setup/failure.mjs';
 import { prepare } from './setup/prepare.mjs';
-import { conclude, runVitest } from './setup/vitest.mjs';
 
 const onEachVersion = ['heal-', 'restore', 'recover', 'data-room', 'rotate-ca', 'clients'];
 
 await runScript(async () => {
-  const { etcd, missing } = await prepare({ forTests: true });
+  await prepare({ forTests: true });
   const given = process.argv.slice(2);
-  const runs = [];
-  const codes = [];
-  const run = async (name, words, more = {}) => {
-    console.log(name);
-    runs.push(name);
-    const env = { ...process.env, ETCD_BIN: etcd, ETCD_AGENT_TEST_THOROUGH: '1', ...more };
-    codes.push(await runVitest(name, words, env));
+  const failed = [];
+  const run = async (name, args, more = {}) => {
+    console.log(`\n${name}`);
+    if ((await runInTerminal(process.execPath, args, { env: { ...process.env, ...more } })) !== 0)
+      failed.push(name);
   };
-  const failedChecks = [];
   if (given.length === 0) {
-    if ((await runInTerminal(process.execPath, ['scripts/package.mjs', '--lint'])) !== 0)
-      failedChecks.push('npm run package -- --lint');
-    await run('thorough-simulated', [
-      ...['--project', 'unit', '--project', 'simulated'],
-      'test/worlds/simulated',
-    ]);
-    for (const release of ['bookworm', 'trixie'])
-      await run(`thorough-hosts-${release}`, ['--project', 'hosts'], { ETCD_AGENT_TEST_DEBIAN: release });
-    await run('thorough-real', ['--project', 'integration*']);
+    await run('package linters', ['scripts/package.mjs', '--lint']);
+    for (const rotation of ['0', '1'])
+      await run(`rotation ${rotation}`, ['scripts/test-all.mjs', '--rotation', rotation]);
   }
   const files = given.length > 0 ? given : onEachVersion;
   for (const { version } of cachedEtcds())
-    await run(`thorough-${version}`, ['--project', 'integration*', ...files], {
+    await run(`etcd ${version}`, ['scripts/test-all.mjs', '--project', 'integration', ...files], {
       ETCD_AGENT_TEST_ETCD: version,
     });
-  return conclude(runs, codes, { missing, failedChecks });
+  console.log(failed.length === 0 ? '\nall runs passed' : `\nfailed runs: ${failed.join(', ')}`);
+  return failed.length === 0 ? 0 : 1;
 });

@@ -42,15 +42,16 @@ export function tellFailed(path, name, message = '') {
     .split(/\n\s+at /)[0]
     .split('\n')
     .slice(0, 12);
-  return `failed: ${where}: ${lines.join('\n    ')}\n  again: ${commandFor(path, name)}`;
+  return `failed: ${where}: ${lines.join('\n    ')}\n  rerun: ${commandFor(path, name)}`;
 }
 
 function commandFor(path, name) {
-  const script = process.env.ETCD_AGENT_TEST_COMMAND ?? 'npm test';
-  // What is told on hosts is one story: its parts cannot be told alone.
-  if (name === '' || path.startsWith('test/hosts/')) return `${script} -- ${path}`;
+  const { ETCD_AGENT_TEST_COMMAND: script = 'npm test --', ETCD_AGENT_TEST_ETCD: etcd } = process.env;
+  const command = `${etcd === undefined ? '' : `ETCD_AGENT_TEST_ETCD=${etcd} `}${script} ${path}`;
+  // The tests of these files share a cluster and depend on the earlier ones.
+  if (name === '' || /^test\/(hosts|integration)\//.test(path)) return command;
   const pattern = name.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
-  return `${script} -- ${path} -t '${pattern.replaceAll("'", "'\\''")}'`;
+  return `${command} -t '${pattern.replaceAll("'", "'\\''")}'`;
 }
 
 /** The failures, then `12 passed, 0 failed`, with `, 3 skipped` only when there are any. */

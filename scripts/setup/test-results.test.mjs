@@ -1,13 +1,19 @@
 import { execFileSync } from 'node:child_process';
-import { expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { tellFailed } from './test-results.mjs';
 
-it('a failure is told with the command that runs only that test, whatever its name', () => {
+beforeEach(() => {
+  vi.stubEnv('ETCD_AGENT_TEST_COMMAND', undefined);
+  vi.stubEnv('ETCD_AGENT_TEST_ETCD', undefined);
+});
+afterEach(() => vi.unstubAllEnvs());
+
+it('a failure prints a command that reruns only that test, even if its title has special characters', () => {
   const name = "group (one) it's 1 + 1 = $2? [a|b] \\d";
   const [first, second, command] = tellFailed('a/b.test.ts', name, 'first line\nsecond').split('\n');
   expect(first).toBe(`failed: a/b.test.ts, ${name}: first line`);
   expect(second).toBe('    second');
-  const words = command.replace('  again: npm test -- ', '');
+  const words = command.replace('  rerun: npm test -- ', '');
   const given = execFileSync('/bin/sh', ['-c', `printf '%s\\n' ${words}`], { encoding: 'utf8' })
     .trim()
     .split('\n');
@@ -15,8 +21,10 @@ it('a failure is told with the command that runs only that test, whatever its na
   expect(new RegExp(given[2]).test(name)).toBe(true);
 });
 
-it('a part of a story on hosts is told again with the whole of it', () => {
-  expect(tellFailed('test/hosts/a.test.ts', 'some part')).toMatch(
-    /again: npm test -- test\/hosts\/a\.test\.ts$/,
+it('a failed job prints a command that reruns the whole file with the same rotation and etcd version', () => {
+  vi.stubEnv('ETCD_AGENT_TEST_COMMAND', 'npm run test:all -- --rotation 7');
+  vi.stubEnv('ETCD_AGENT_TEST_ETCD', '3.4.23');
+  expect(tellFailed('test/hosts/a.test.ts', 'one step').split('\n').at(-1)).toBe(
+    '  rerun: ETCD_AGENT_TEST_ETCD=3.4.23 npm run test:all -- --rotation 7 test/hosts/a.test.ts',
   );
 });

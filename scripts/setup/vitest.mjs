@@ -25,16 +25,20 @@ export function runVitest(name, args, env, { beside = false } = {}) {
  * Says how the runs with these names have ended, and returns the exit code: 0 only when all tests and checks passed.
  * @param {string[]} names
  * @param {(number | null)[]} codes of their vitests
- * @param {{ missing?: string[], failedChecks?: string[] }} more `missing`: sentences on what could not be tested
+ * @param {{ missing?: string[], failedChecks?: string[], startedMs?: number }} more `missing`: sentences on what could not be tested
  */
-export function conclude(names, codes, { missing = [], failedChecks = [] } = {}) {
+export function conclude(names, codes, { missing = [], failedChecks = [], startedMs } = {}) {
   const code = codes.find((each) => each !== 0) ?? 0;
   const counts = countRuns(names);
   console.log('');
   for (const sentence of new Set([...missing, ...counts.notRun])) console.log(`not covered: ${sentence}`);
-  for (const name of failedChecks) console.log(`failed: ${name} (its messages are above the tests)`);
+  for (const name of failedChecks) console.log(`failed: ${name} (see its output above, or run npm run lint)`);
   if (code !== 0 && counts.failed === 0)
-    console.log(`failed: vitest ended with exit code ${code}, see above`);
+    console.log(`failed: Vitest exited with code ${code}; see its output above`);
+  if (startedMs !== undefined) {
+    const seconds = Math.round((performance.now() - startedMs) / 1000);
+    console.log(`total time: ${Math.floor(seconds / 60)} min ${seconds % 60} s`);
+  }
   console.log(summary(counts));
   return code !== 0 ? code : failedChecks.length > 0 || counts.failed > 0 ? 1 : 0;
 }
@@ -52,7 +56,7 @@ function countRuns(names) {
   };
 }
 
-function argsOf(name, args) {
+export function argsOf(name, args) {
   const file = fileOf(name);
   mkdirSync(results, { recursive: true });
   // Away first: a run that dies must not be counted by what the run before it left.

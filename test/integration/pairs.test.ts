@@ -1,4 +1,4 @@
-/** A sample of the generated pairs of faults. `npm run test:pairs` runs any others. */
+/** Fault pairs that run in every rotation. pairs-rotating.test.ts covers the whole table. */
 import { test } from 'vitest';
 import { rotatingEtcd } from '../support/index.js';
 import { runRealPair } from '../worlds/pairs/run-real-pair.js';
@@ -9,6 +9,6 @@ test.each([
   'paused-healing+host-dead@other',
   'nospace+host-dead',
   'interrupted-rotation+stale-state',
-])('the agents or the printed commands end %s', async (name) => {
+])('the agents or the printed commands recover the cluster from %s', async (name) => {
   await runRealPair(pairs.find((pair) => pair.name === name)!, rotatingEtcd('3.7.5'));
 });

@@ -1,18 +1,19 @@
 /**
- * Free ports on loopback, below the range from which the kernel takes those for outgoing connections: one of that range
- * could be taken between the look and the use.
+ * Allocates free loopback ports below the ephemeral range. The kernel could assign an ephemeral port to an outgoing
+ * connection between the check and its use.
  */
 import { randomInt } from 'node:crypto';
 import { probeListen } from '@etcd-agent/platform';
 
-/** Test files that run at the same time have ports of their own, and so has what runs beside them. */
-const portsOfWorker = 2_500;
-const from = Number(process.env.ETCD_AGENT_TEST_PORTS ?? 10_000);
+/** Each test worker has its own port range. Other concurrent runs set ETCD_AGENT_TEST_PORTS. */
+export const portsOfWorker = 2_500;
+export const firstPort = 10_000;
+const from = Number(process.env.ETCD_AGENT_TEST_PORTS ?? firstPort);
 const lowest = from + portsOfWorker * ((Number(process.env.VITEST_POOL_ID ?? 1) - 1) % 4);
 const highest = lowest + portsOfWorker - 1;
 const given = new Set<number>();
 
-/** `count` ports that are free now and that were not given to a test of this process before. */
+/** Returns `count` free ports that this process has not allocated before. */
 export async function freePorts(count: number): Promise<number[]> {
   const found: number[] = [];
   for (let tries = 0; found.length < count; tries += 1) {

@@ -7,7 +7,15 @@ import { acquireLock, LockedError } from '@etcd-agent/platform';
 import { removeCgroups } from './cgroups.js';
 import { must } from './commands.js';
 import { removeNetwork } from './network.js';
-import { type Bay, bays, fiveHostNames, namespaceConfig, namespaceOf } from './places.js';
+import {
+  type Bay,
+  bays,
+  bayVariable,
+  fiveHostNames,
+  namespaceConfig,
+  namespaceOf,
+  bay as ownBay,
+} from './places.js';
 
 /** Of an earlier run that was killed, or of this one. The bay's lock is held. */
 export async function removeLeftovers(of: Bay): Promise<void> {
@@ -28,7 +36,9 @@ export async function removeLeftovers(of: Bay): Promise<void> {
 
 /** vitest calls it before the first file: not each run opens a lab in every bay. */
 export async function setup(): Promise<void> {
-  for (const bay of bays.filter(({ runDir }) => existsSync(runDir))) {
+  // A job that was assigned a slot leaves the other one to its concurrent job.
+  const own = process.env[bayVariable] === undefined ? bays : [ownBay];
+  for (const bay of own.filter(({ runDir }) => existsSync(runDir))) {
     try {
       const lock = await acquireLock(bay.lockFile, 'removing what a killed run left');
       // Where it does not work, the next lab in this bay says why.

@@ -1,0 +1,31 @@
+/** Runs `npm run test:consistency` with each activity, on a rotating etcd version and traffic pattern. */
+import { expect, test } from 'vitest';
+import { describeOutcome, etcdVersions, root, runProgram } from '../support/index.js';
+import { rotating, rotation } from '../support/rotation.js';
+
+const versions = ['3.7.5', '3.6.18', '3.5.37'] as const;
+const traffic = rotating(['etcd', 'kubernetes']);
+/** The first run compiles etcd's test packages. */
+const timeoutMs = 1_200_000;
+
+if (!versions.every((version) => etcdVersions.includes(version)))
+  test.skip('consistency checks (not run here: Go could not build etcd)');
+else
+  test.each(['faults', 'settings', 'moves', 'members', 'versions'])(
+    `the client history is strictly serializable and watches miss no event during %s (${traffic} traffic)`,
+    { timeout: timeoutMs + 60_000 },
+    async (during) => {
+      const etcd = during === 'versions' ? '3.5.37' : rotating(versions);
+      const options = ['--during', during, '--etcd', etcd, '--traffic', traffic, '--seed', String(rotation)];
+      const outcome = await runProgram(
+        process.execPath,
+        [`${root}/scripts/test-consistency.mjs`, ...options],
+        {
+          env: process.env as Record<string, string>,
+          timeoutMs,
+        },
+      );
+      expect(outcome.code, describeOutcome(outcome)).toBe(0);
+      expect(outcome.stdout).toMatch(/strict serializability +Success/);
+    },
+  );

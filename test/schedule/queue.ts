@@ -1,0 +1,115 @@
+/** Runs jobs in one queue, each in its own Vitest process with its own ports, log and result file. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
+import { setPriority } from 'node:os';
+import { join, relative } from 'node:path';
+import { firstPort, portsOfWorker } from '../support/ports.js';
+import { root } from '../support/programs.js';
+import { isHostJob, type Job, nextJob } from './plan.js';
+
+/** Jobs that only compute yield the CPU to those that have timeouts. */
+const computeNiceness = 10;
+const failureLinesMax = 300;
+const logs = join(root, '.cache', 'vitest');
+
+export interface QueueOptions {
+  readonly env: NodeJS.ProcessEnv;
+  /** Returns the arguments of a Vitest run that stores its results under `name`. */
+  readonly vitestArgs: (name: string, args: string[]) => string[];
+}
+
+export interface JobResult {
+  readonly name: string;
+  readonly code: number;
+  readonly seconds: number;
+}
+
+interface RunningJob {
+  readonly job: Job;
+  /** Selects the port range, from 0. */
+  readonly worker: number;
+  /** Selects the lab of a host job, from 0. */
+  readonly labSlot: number;
+  readonly child: ChildProcess;
+  readonly result: Promise<JobResult>;
+}
+
+/** Prints a line for each job when it finishes. After SIGINT or SIGTERM, waits for the running jobs and exits. */
+export async function runJobs(jobs: readonly Job[], options: QueueOptions): Promise<JobResult[]> {
+  mkdirSync(logs, { recursive: true });
+  const waiting = [...jobs];
+  const running: RunningJob[] = [];
+  const results: JobResult[] = [];
+  let signalCode: number | undefined;
+  const stop = (signal: NodeJS.Signals): void => {
+    signalCode = signal === 'SIGINT' ? 130 : 143;
+    waiting.length = 0;
+    for (const { child } of running) child.kill(signal);
+  };
+  process.on('SIGINT', stop).on('SIGTERM', stop);
+  while (waiting.length + running.length > 0) {
+    const job = nextJob(
+      waiting,
+      running.map((each) => each.job),
+    );
+    if (job !== undefined) {
+      waiting.splice(waiting.indexOf(job), 1);
+      running.push(start(job, running, options));
+      continue;
+    }
+    const finished = await Promise.race(running.map((each) => each.result.then(() => each)));
+    running.splice(running.indexOf(finished), 1);
+    const result = await finished.result;
+    results.push(result);
+    if (signalCode === undefined) report(finished.job, result, `[${results.length}/${jobs.length}]`);
+  }
+  process.off('SIGINT', stop).off('SIGTERM', stop);
+  if (signalCode !== undefined) process.exit(signalCode);
+  return results;
+}
+
+function start(job: Job, running: readonly RunningJob[], { env, vitestArgs }: QueueOptions): RunningJob {
+  const worker = lowestFree(running.map((each) => each.worker));
+  const labSlot = lowestFree(running.filter((each) => isHostJob(each.job)).map((each) => each.labSlot));
+  const name = job.file.replace(/\.test\.\w+$/, '').replaceAll('/', '-');
+  const log = openSync(logOf(name), 'w');
+  const args = vitestArgs(name, ['--project', job.project, job.file]);
+  const startedMs = performance.now();
+  const child = spawn(process.execPath, [join(root, 'node_modules/vitest/vitest.mjs'), ...args], {
+    cwd: root,
+    env: {
+      ...env,
+      NO_COLOR: '1',
+      ETCD_AGENT_TEST_PORTS: String(firstPort + worker * portsOfWorker),
+      ...(isHostJob(job) && { ETCD_AGENT_TEST_BAY: String(labSlot + 1) }),
+    },
+    stdio: ['ignore', log, log],
+  });
+  closeSync(log);
+  if (['unit', 'simulated'].includes(job.project) && child.pid !== undefined)
+    setPriority(child.pid, computeNiceness);
+  const result = once(child, 'close').then(([code]) => ({
+    name,
+    code: code ?? 1,
+    seconds: Math.round((performance.now() - startedMs) / 1000),
+  }));
+  return { job, worker, labSlot, child, result };
+}
+
+function report({ file }: Job, { name, code, seconds }: JobResult, progress: string): void {
+  console.log(`${progress} ${code === 0 ? 'passed' : 'FAILED'} ${file} (${seconds} s)`);
+  if (code === 0) return;
+  console.log(readFileSync(logOf(name), 'utf8').split('\n').slice(-failureLinesMax).join('\n'));
+  console.log(`full log: ${relative(root, logOf(name))}\n`);
+}
+
+function logOf(name: string): string {
+  return join(logs, `${name}.log`);
+}
+
+function lowestFree(taken: readonly number[]): number {
+  let number = 0;
+  while (taken.includes(number)) number += 1;
+  return number;
+}

@@ -1,0 +1,96 @@
+/** Checks that CI runs every test file, and that every claim in docs/dev/CLAIMS.md has a test. */
+import { execFileSync } from 'node:child_process';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { dirname, join, relative, resolve } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { coreTests, optInTests, projectOf } from '../jobs.js';
+import { allJobs, jobsOfShard, shards } from '../schedule/plan.js';
+
+const root = resolve(import.meta.dirname, '../..');
+// The package build creates and deletes directories in packaging/out while this test runs.
+const generated = /(^|\/)(node_modules|dist|bundle|\.cache|\.git)$|^packaging\/out$|^npm$/;
+const testFiles = testFilesBelow('.').sort();
+
+describe('the test manifest', () => {
+  it('puts every test file in exactly one of npm test, a shard and the opt-in list', () => {
+    const core = collectedByVitest('1').map(({ file }) => file);
+    const sharded = Array.from({ length: shards }, (_, index) => jobsOfShard(index + 1)).flat();
+    expect([...core, ...sharded.map(({ file }) => file), ...optInTests].sort()).toEqual(testFiles);
+  });
+
+  it('names the Vitest project that collects each job', () => {
+    const collected = collectedByVitest(undefined);
+    for (const { file, project } of allJobs) expect(collected).toContainEqual({ file, project });
+  });
+
+  it('makes only arm64 emulation opt-in', () => {
+    expect(optInTests).toEqual(['test/hosts/arm64.test.ts']);
+  });
+
+  it('is not bypassed by a test that an environment variable enables', () => {
+    const gate = /\b(runIf|skipIf|skip|if) ?\([^;{]*process\.env\.ETCD_AGENT_TEST_/;
+    const gated = testFiles.filter((file) => gate.test(readFileSync(join(root, file), 'utf8')));
+    expect(gated.filter((file) => !optInTests.includes(file))).toEqual([]);
+  });
+});
+
+describe('docs/dev/CLAIMS.md', () => {
+  const text = readFileSync(join(root, 'docs/dev/CLAIMS.md'), 'utf8');
+  const claims = [...text.matchAll(/^\| (.+) \| `(.+)` \| (.+) \|$/gm)].map(([, claim, path, quotation]) => ({
+    claim: claim!,
+    path: path!,
+    quotation: quotation!,
+  }));
+
+  it('names a test file in every row', () => {
+    expect(claims.length).toBeGreaterThan(50);
+    expect(claims).toHaveLength(text.match(/^\| (?!claim \|).*$/gm)!.length);
+  });
+
+  it.each(claims)('quotes an existing test for $claim', ({ path, quotation }) => {
+    expect(testFiles).toContain(path);
+    expect(sourceWithImports(join(root, path)).includes(quotation), `"${quotation}" is in ${path}`).toBe(
+      true,
+    );
+  });
+
+  it('has a row for every integration test, host test and large simulation', () => {
+    const needRows = [...coreTests, ...optInTests, ...allJobs.map(({ file }) => file)].filter(
+      (file) =>
+        /^test\/(integration|hosts)\/|^packaging\/build/.test(file) || projectOf(file) === 'simulated',
+    );
+    expect(needRows.filter((file) => !claims.some(({ path }) => path === file))).toEqual([]);
+  });
+});
+
+function collectedByVitest(coreOnly: string | undefined): { file: string; project: string }[] {
+  const json = execFileSync(join(root, 'node_modules', '.bin', 'vitest'), ['list', '--filesOnly', '--json'], {
+    cwd: root,
+    env: { ...process.env, ETCD_AGENT_TEST_CORE: coreOnly },
+    encoding: 'utf8',
+    stdio: 'pipe',
+  });
+  return (JSON.parse(json) as { file: string; projectName: string }[]).map(({ file, projectName }) => ({
+    file: relative(root, file),
+    project: projectName,
+  }));
+}
+
+function testFilesBelow(folder: string): string[] {
+  return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
+    const path = join(folder, entry.name);
+    if (entry.isDirectory()) return generated.test(path) ? [] : testFilesBelow(path);
+    return /\.(test|spec)\.[cm]?[jt]sx?$/.test(entry.name) ? [path] : [];
+  });
+}
+
+/** Includes relative imports, because several files share test definitions. */
+function sourceWithImports(path: string, visited = new Set<string>()): string {
+  if (visited.has(path) || !existsSync(path)) return '';
+  visited.add(path);
+  const source = readFileSync(path, 'utf8');
+  const imported = [...source.matchAll(/from '(\.[^']+)\.js'/g)].map(([, from]) =>
+    sourceWithImports(join(dirname(path), `${from}.ts`), visited),
+  );
+  return [source, ...imported].join('\n');
+}
