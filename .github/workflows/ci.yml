@@ -1,0 +1,91 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+    tags: ["v*"]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  test:
+    name: npm test
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    container:
+      image: node:20-bookworm
+      options: --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: npm test
+
+  shard:
+    name: shard ${{ matrix.shard }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 70
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4]
+    # Host tests boot systemd containers, which requires root on Debian 12. A volume keeps their overlay mounts off the
+    # container's own overlay file system.
+    container:
+      image: node:20-bookworm
+      options: --init --privileged --cgroupns=host
+      volumes:
+        - /tmp
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The upgrade tests build earlier releases from the history.
+          fetch-depth: 0
+          persist-credentials: false
+      - run: git config --system --add safe.directory '*'
+      - uses: actions/setup-go@v5
+        with:
+          go-version: "1.26"
+          cache-dependency-path: test/consistency/go.sum
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: npm run test:all -- --shard ${{ matrix.shard }} --rotation auto
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-of-shard-${{ matrix.shard }}
+          path: |
+            .cache/vitest/*.log
+            .cache/logs
+          include-hidden-files: true
+
+  packages:
+    if: github.ref_type == 'tag'
+    needs: [test, shard]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    container: node:20-bookworm
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Check that the tag matches the version
+        run: test "$GITHUB_REF_NAME" = "v$(node -p "require('./package.json').version")"
+      - run: npm run package -- --arch all --lint
+      - uses: actions/upload-artifact@v4
+        with:
+          name: unsigned-packages
+          path: |
+            packaging/out/*.deb
+            packaging/out/*.rpm
+            packaging/out/*.tgz
+          if-no-files-found: error
