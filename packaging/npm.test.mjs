@@ -47,7 +47,7 @@ function expectPrograms(run) {
 }
 
 describe('npm install -g', { timeout: 300_000 }, () => {
-  test('of the tarball gives the commands', async () => {
+  test('installs working commands from the tarball', async () => {
     expectPrograms(installed('tarball', await packNpm(work)));
     const files = join(work, 'tarball/lib/node_modules/etcd-agent/npm');
     await expectServedPage(join(work, 'tarball/bin/coordinator'));
@@ -55,7 +55,7 @@ describe('npm install -g', { timeout: 300_000 }, () => {
   });
 
   const hasGit = spawnSync('git', ['--version']).status === 0;
-  test.runIf(hasGit)('of a git address builds them, and gives them too', () => {
+  test.runIf(hasGit)('builds and installs working commands from a git URL', () => {
     const repository = join(work, 'repository');
     const left = ['node_modules', 'dist', 'bundle', '.cache', '.git', 'out', 'npm'];
     cpSync(root, repository, {

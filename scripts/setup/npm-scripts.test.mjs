@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { root } from './paths.mjs';
 
 // npm runs them in a shell, and SIGTERM of npm ends that shell alone: the etcds of a benchmark or a demo would run on.
-it('a script of npm takes the place of its shell, so that it hears when npm is terminated', () => {
+it('every npm script uses exec, so that it receives SIGTERM when npm is terminated', () => {
   const { scripts } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   expect(Object.entries(scripts).filter(([, command]) => !command.startsWith('exec node '))).toEqual([]);
 });

@@ -46,7 +46,7 @@ test('a restore that disables authentication is reported until it is enabled aga
   expect(await json('auth', 'status')).toMatchObject({ enabled: true });
 });
 
-test('a missing user is reported for a new client and after a restore, and an undo settles it', async () => {
+test('a missing user is reported for a new client and after a restore, and an undo clears the warning', async () => {
   const addUser = async (name: string) => {
     expectEnd(await cluster.etcdctl(['user', 'add', `${name}:secret`]), 0);
     expectEnd(await cluster.etcdctl(['user', 'grant-role', name, 'root']), 0);

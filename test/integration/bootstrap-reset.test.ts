@@ -1,6 +1,6 @@
 /**
- * A bootstrap that is given up, and a host that has to begin again: cut short in the middle, both go on to a whole cluster, and
- * no member starts empty under an id that it has had.
+ * An interrupted `bootstrap --reset` and a reinstalled host both end in a healthy cluster. No member starts with empty
+ * data under an ID that it has already used.
  */
 import { existsSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -18,7 +18,7 @@ import { eventLines, newestEvent, quarantinesOn } from '../worlds/loopback/agent
 import { askEtcd } from '../worlds/loopback/etcd-access.js';
 import { backUpHost, powerOff, restoreHost } from '../worlds/loopback/faults.js';
 
-describe('a reset that is cut short', () => {
+describe('an interrupted bootstrap --reset', () => {
   let cluster: TestCluster;
 
   beforeAll(async () => {
@@ -27,15 +27,15 @@ describe('a reset that is cut short', () => {
   });
   afterAll(() => cluster.close());
 
-  test('is still a reset when bootstrap is run again without --reset', async () => {
-    // All three have begun; the coordinator did not live to see them healthy, and no quorum is left.
+  test('resumes as a reset when bootstrap is rerun without --reset', async () => {
+    // All three members have started, but the coordinator is killed before it sees them healthy.
     await strikeAt(cluster, 'Wait until', 'begin', (coordinator) => coordinator.kill('SIGKILL'));
     const before = cluster.record()!;
     expect(before.completedAt).toBeUndefined();
     await waitFor('every WAL to be seen', () =>
       cluster.nodes.every((node) => node.confValue('ETCD_INITIAL_CLUSTER_STATE') === 'existing'),
     );
-    // Two that cannot come up again, WAL or not: their backend is no bolt file any more.
+    // Two members cannot start despite their WALs, because their backends are corrupt. No quorum is left.
     const [, broken, old] = cluster.nodes as [TestNode, TestNode, TestNode];
     await powerOff(old);
     backUpHost(old);
@@ -68,32 +68,32 @@ describe('a reset that is cut short', () => {
     }
   });
 
-  test('is not undone by a host that comes back from an older backup: its etcd is not started, its data stays', async () => {
+  test('fences a host restored from a pre-reset backup: its etcd stays stopped and its data is kept', async () => {
     const others = cluster.nodes.slice(0, 2);
     const old = cluster.nodes[2]!;
     await powerOff(old);
     restoreHost(old);
     const data = dataOf(old);
-    // Nobody is there to ask when it comes back.
+    // No peer responds when the host returns.
     for (const node of others) node.pauseAgent();
     let mark = newestEvent(old);
     await old.startAgent();
     const asks = /^waiting startEtcd waiting for the other agents .*: no agent is responding/;
-    await waitFor('why it waits', () => eventLines(old, mark).some((line) => asks.test(line)), 30_000);
+    await waitFor('the waiting event', () => eventLines(old, mark).some((line) => asks.test(line)), 30_000);
     for (const node of others) node.resumeAgent();
-    await waitFor('the fence', () => eventLines(old, mark).includes('done fence stopEtcd'));
+    await waitFor('the node to be fenced', () => eventLines(old, mark).includes('done fence stopEtcd'));
     expect(old.etcdPids()).toEqual([]);
 
-    // Its agent remembers that when it begins anew and nobody answers.
+    // The fence survives an agent restart, even if no peer responds.
     await old.endAgent();
     for (const node of others) node.pauseAgent();
     mark = newestEvent(old);
     await old.startAgent();
     const waits = /^waiting fence a peer reported .*generation \d+.*: waiting for the coordinator$/;
-    await waitFor('why it waits', () => eventLines(old, mark).some((line) => waits.test(line)));
+    await waitFor('the waiting event', () => eventLines(old, mark).some((line) => waits.test(line)));
     for (const node of others) node.resumeAgent();
 
-    // What the coordinator wants it to be, it may not be told over data of the former cluster.
+    // The coordinator must not send the new spec to a node that has data from the previous cluster.
     expectEnd(await cluster.bootstrap(), 6, /earlier bootstrap \S+ is still in /, /token etcd2 --replace/);
     expect(old.etcdPids()).toEqual([]);
     expect(dataOf(old)).toEqual(data);
@@ -103,19 +103,19 @@ describe('a reset that is cut short', () => {
   });
 });
 
-/** Where the data of a node is, and what of it was moved aside. */
+/** Identifies the node's data directory, WAL files and quarantined directories. */
 function dataOf(node: TestNode) {
   const wals = readdirSync(join(node.dataDir, 'member', 'wal')).filter((name) => name.endsWith('.wal'));
   expect(wals).not.toEqual([]);
   return { inode: statSync(node.dataDir).ino, wals, aside: quarantinesOn(node) };
 }
 
-describe('a host that was reinstalled before its etcd had ever started', () => {
+describe('a host reinstalled before its etcd first started', () => {
   let cluster: TestCluster;
 
   afterAll(() => cluster.close());
 
-  /** On a busy machine the coordinator may have begun to start etcd before it is struck: then another cluster is tried. */
+  /** On a busy machine the coordinator may start etcd before it is killed. In that case, retry with a new cluster. */
   const configuredOnly = async (triesLeft: number): Promise<TestNode> => {
     cluster = await testCluster({ nodes: 3 });
     await cluster.prepare();
@@ -130,7 +130,7 @@ describe('a host that was reinstalled before its etcd had ever started', () => {
     return configuredOnly(triesLeft - 1);
   };
 
-  test('is enrolled again, and the others learn its new certificate before they are asked whether they reach it', async () => {
+  test('is re-enrolled, and its peers receive its new certificate before the connectivity check', async () => {
     const node = await configuredOnly(5);
     rmSync(node.stateDir, { recursive: true });
     expect(existsSync(node.dataDir)).toBe(false);

@@ -1,6 +1,6 @@
 /**
- * Data that is not ours is never touched, and data that was ours is never forgotten: what a bootstrap refuses, with the
- * proof that it left things as they were.
+ * Bootstrap never modifies foreign data and never forgets that a member had data. Each refusal is checked to have
+ * changed nothing.
  */
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -18,7 +18,7 @@ import {
   waitFor,
 } from '../support/index.js';
 
-describe('a data dir of somebody else', () => {
+describe('a foreign data directory', () => {
   let cluster: TestCluster;
 
   beforeAll(async () => {
@@ -27,7 +27,7 @@ describe('a data dir of somebody else', () => {
   });
   afterAll(() => cluster.close());
 
-  test('with files in it stops the bootstrap with exit code 6, and not a byte or time stamp of it changes', async () => {
+  test('with unrelated files fails the bootstrap with exit code 6 and is not modified', async () => {
     const [node] = cluster.nodes;
     mkdirSync(join(node!.dataDir, 'photos'), { recursive: true });
     writeFileSync(join(node!.dataDir, 'photos', 'holiday.jpg'), 'irreplaceable');
@@ -35,12 +35,12 @@ describe('a data dir of somebody else', () => {
     const outcome = await cluster.bootstrap();
     expectEnd(outcome, 6, node!.name, 'photos', 'next:');
     expect(fingerprint(node!.dataDir)).toEqual(before);
-    expect(cluster.record(), 'nothing has begun').toBeUndefined();
+    expect(cluster.record(), 'the bootstrap has not started').toBeUndefined();
     expect(cluster.etcdPids()).toEqual({ etcd0: undefined, etcd1: undefined });
     rmSync(node!.dataDir, { recursive: true });
   });
 
-  test("with the WAL of another cluster stops it likewise, and names that cluster's id", async () => {
+  test("with another cluster's WAL fails the bootstrap, which reports that cluster's ID", async () => {
     const [, node] = cluster.nodes;
     const clusterId = await makeForeignMember(node!);
     const before = fingerprint(node!.dataDir);
@@ -52,7 +52,7 @@ describe('a data dir of somebody else', () => {
     expect(node!.etcdPids()).toEqual([]);
   });
 
-  test('moved away, no longer stops it', async () => {
+  test('no longer blocks the bootstrap after it is moved away', async () => {
     const [, node] = cluster.nodes;
     renameSync(node!.dataDir, `${node!.dataDir}.old`);
     const before = fingerprint(`${node!.dataDir}.old`);
@@ -67,7 +67,7 @@ describe('an unfinished bootstrap', () => {
   beforeAll(async () => {
     cluster = await testCluster({ nodes: 2 });
     await cluster.prepare();
-    // Killed before it has seen the members healthy: they have a WAL, the record is not complete.
+    // The coordinator is killed before it sees the members healthy, so they have WALs but the record is incomplete.
     const { struck } = await strikeAt(cluster, 'Start etcd', 'end', ({ kill }) => kill('SIGKILL'));
     expect(struck).toBe(true);
     await waitFor('every WAL to be seen', () =>
@@ -78,7 +78,7 @@ describe('an unfinished bootstrap', () => {
   });
   afterAll(() => cluster.close());
 
-  test('does not start a member empty whose WAL was seen: refused, and the agent does not either', async () => {
+  test('does not start a member that lost its WAL, and neither does the agent', async () => {
     const [node] = cluster.nodes;
     await node!.endAgent();
     await killAndWait(node!.etcdPid()!);
@@ -89,8 +89,8 @@ describe('an unfinished bootstrap', () => {
     expect(existsSync(join(node!.dataDir, 'member'))).toBe(false);
   });
 
-  // Without that data: put back it would be started, and a quorum that answers is not reset.
-  test('with --reset moves the data that is left aside, keeps it, and begins anew with another token and other ids', async () => {
+  // The lost data stays away: with it the member would start, and a cluster with quorum cannot be reset.
+  test('with --reset quarantines the remaining data and starts over with new bootstrap and cluster IDs', async () => {
     const [, other] = cluster.nodes;
     const before = cluster.record()!;
     const outcome = await cluster.bootstrap('--reset');
@@ -104,26 +104,27 @@ describe('an unfinished bootstrap', () => {
     expect(readdirSync(wal).some((name) => name.endsWith('.wal'))).toBe(true);
   });
 
-  test('finished, is not reset: refused, the same processes, the same record', async () => {
+  test('refuses --reset once it has completed, and keeps the processes and the record', async () => {
     const before = { pids: cluster.etcdPids(), record: cluster.record() };
     expectEnd(await cluster.bootstrap('--reset'), 6, 'already completed', 'live cluster');
     expect({ pids: cluster.etcdPids(), record: cluster.record() }).toEqual(before);
   });
 });
 
-describe('a finished cluster', () => {
+describe('a bootstrapped cluster', () => {
   let cluster: TestCluster;
 
   beforeAll(async () => {
     cluster = await testCluster({ nodes: 3 });
-    // Nothing but the bootstrap and rule one is looked at here: agents that may heal take a lost member out and back in.
+    // Watch mode isolates bootstrap and the rule against empty starts. Otherwise the agents would remove and re-add a
+    // lost member.
     cluster.writeTopology(topologyOf(cluster));
     await cluster.prepare();
     await expectWhole(cluster, await cluster.bootstrap());
   });
   afterAll(() => cluster.close());
 
-  test('whose topology was edited to another peer port is left alone: refused, nothing changed', async () => {
+  test('refuses a bootstrap with a changed peer port, and changes nothing', async () => {
     const file = join(cluster.stateDir, 'cluster.yaml');
     const { peer } = cluster.nodes[2]!.ports;
     const before = { pids: cluster.etcdPids(), record: cluster.record() };
@@ -133,15 +134,15 @@ describe('a finished cluster', () => {
     writeFileSync(file, topologyOf(cluster));
   });
 
-  test('told only to watch, whose member lost its data dir, does not get it started empty by anybody', async () => {
+  test('in watch mode never starts a member that lost its data directory', async () => {
     const [, node] = cluster.nodes;
     await node!.endAgent();
     await killAndWait(node!.etcdPid()!);
     rmSync(node!.dataDir, { recursive: true });
     await node!.startAgent();
-    await waitFor('the agent to say why it does nothing', () => node!.agentLog().includes('mode is watch'));
+    await waitFor('the agent to report watch mode', () => node!.agentLog().includes('mode is watch'));
     expectEnd(await cluster.bootstrap(), 6, node!.name, 'acknowledged writes', 'next:');
-    // The directory alone, as a mount point that was not mounted: no difference.
+    // An empty directory, such as an unmounted mount point, is treated the same way.
     mkdirSync(node!.dataDir);
     await node!.endAgent();
     await node!.startAgent();
@@ -149,7 +150,7 @@ describe('a finished cluster', () => {
     expectEnd(await cluster.bootstrap('--reset'), 6, 'already completed');
     expect(readdirSync(node!.dataDir)).toEqual([]);
     expect(node!.etcdPids()).toEqual([]);
-    expect((await cluster.coordinator(['status'])).code, 'the other two serve').toBe(3);
+    expect((await cluster.coordinator(['status'])).code, 'the other two members are serving').toBe(3);
   });
 });
 
@@ -157,7 +158,7 @@ function topologyOf(cluster: TestCluster): string {
   return cluster.topologyText(undefined, '{ mode: watch }');
 }
 
-/** Runs etcd once, on its own, on the data dir of `node`. Returns the id of the cluster that it made. */
+/** Runs a standalone etcd once on the data directory of `node`, and returns its cluster ID. */
 async function makeForeignMember(node: TestNode): Promise<string> {
   const running = startProgram(node.etcd, [
     ...['--name', 'stranger', '--data-dir', node.dataDir],
@@ -169,7 +170,7 @@ async function makeForeignMember(node: TestNode): Promise<string> {
   ]);
   const clusterId = await waitFor('the foreign etcd to serve', () => {
     const log = running.stderr();
-    // One id in sixteen is shorter in etcd's own log, which leaves out zeros at the front.
+    // etcd's log omits leading zeros, which affects one ID in sixteen.
     return (
       log.includes('ready to serve client requests') &&
       /"cluster-id":"([0-9a-f]+)"/.exec(log)?.[1]?.padStart(16, '0')

@@ -1,4 +1,6 @@
-/** The coordinator's state carried to another host, gone stale, or brought back from an old copy; and what only reads. */
+/**
+ * Coordinator state that is moved to another host, stale or restored from an old export, and read-only bootstrap runs.
+ */
 import { cpSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
@@ -23,10 +25,10 @@ beforeAll(async () => {
   await cluster.prepare();
 });
 
-test('a dry run prints the plan and changes nothing, on no host', async () => {
+test('a dry run prints the plan and changes nothing on any host', async () => {
   const dirs = [cluster.stateDir, ...cluster.nodes.map(({ dir }) => dir)];
   const look = () => dirs.map((dir) => fingerprint(dir, /agent\.log$/));
-  // An agent writes that it has begun a moment after it listens.
+  // An agent writes its startup event shortly after it starts listening.
   for (const node of cluster.nodes)
     await waitFor(`the first event of ${node.name}`, () =>
       node.read('agent', 'events.jsonl')?.endsWith('\n'),
@@ -41,25 +43,25 @@ test('a dry run prints the plan and changes nothing, on no host', async () => {
   expect(look()).toEqual(before);
 });
 
-test('without --yes and without a terminal nothing begins: exit code 2 and the command to run', async () => {
+test('without --yes or a terminal, bootstrap exits with code 2 and prints the command to run', async () => {
   expectEnd(await cluster.coordinator(['bootstrap']), 2, 'no terminal', 'bootstrap --yes');
   expect(cluster.record()).toBeUndefined();
 });
 
-test('a state exported before the nodes were enrolled and imported after it says that it does not know them', async () => {
+test('importing a state that was exported before enrolment reports the nodes as not enrolled', async () => {
   await cluster.must(['state', 'export', early, '--passphrase-file', passphraseFile]);
-  // The tokens of the early copy are used by this bootstrap.
+  // This bootstrap uses up the join tokens in the early export.
   await expectWhole(cluster, await cluster.bootstrap());
   const restored = join(cluster.dir, 'restored');
   const outcome = await cluster.coordinator(['state', 'import', early, '--passphrase-file', passphraseFile], {
     stateDir: restored,
   });
-  // Made before the nodes were enrolled, it knows no certificate of theirs: it says so, and what to do.
+  // The export predates enrolment, so it has none of the nodes' certificates.
   expectEnd(outcome, 5, 'etcd0 has a join token but is not enrolled yet', 'import a newer export');
   rmSync(restored, { recursive: true });
 });
 
-test('a state exported and imported on another host shows and bootstraps the same cluster, with no change to it', async () => {
+test('a state imported on another host manages the same cluster without changing it', async () => {
   const file = join(cluster.dir, 'state.sealed');
   const elsewhere = join(cluster.dir, 'elsewhere');
   await cluster.must(['snapshot', 'save', join(cluster.dir, 'saved.db')]);
@@ -76,7 +78,7 @@ test('a state exported and imported on another host shows and bootstraps the sam
   rmSync(elsewhere, { recursive: true });
 });
 
-test('with a wrong passphrase the file stays closed: exit code 7, and no state is made', async () => {
+test('state import with a wrong passphrase exits with code 7 and creates no state', async () => {
   const file = join(cluster.dir, 'state.sealed');
   const wrong = join(cluster.dir, 'wrong');
   writeFileSync(wrong, 'incorrect horse battery staple\n');
@@ -88,7 +90,7 @@ test('with a wrong passphrase the file stays closed: exit code 7, and no state i
   expect(fingerprint(nowhere)).toEqual([]);
 });
 
-test('a copy that has fallen behind is refused; exported before and imported again, it learns the newer generation', async () => {
+test('a stale state directory is refused, but importing an old export refreshes its generation', async () => {
   const stale = join(cluster.dir, 'stale');
   const old = join(cluster.dir, 'old.sealed');
   const learnt = join(cluster.dir, 'learnt');
@@ -96,7 +98,7 @@ test('a copy that has fallen behind is refused; exported before and imported aga
   await cluster.must(['state', 'export', old, '--passphrase-file', passphraseFile]);
   const pids = cluster.etcdPids();
 
-  // What any later change of the specs does: a higher generation goes out to every node.
+  // Simulates a later spec change, which sends a higher generation to every node.
   const { generation } = cluster.record()!;
   const file = join(cluster.stateDir, 'bootstrap.json');
   const text = readFileSync(file, 'utf8');
@@ -120,7 +122,7 @@ test('a copy that has fallen behind is refused; exported before and imported aga
   expect(cluster.etcdPids()).toEqual(pids);
 });
 
-test('a node that is enrolled again gets a new certificate, every agent hears of it, and no etcd restarts', async () => {
+test('a re-enrolled node gets a new certificate in a new generation, and no etcd restarts', async () => {
   const pids = cluster.etcdPids();
   const learnt = join(cluster.dir, 'learnt');
   const before = cluster.record(learnt)!.generation;
@@ -129,6 +131,6 @@ test('a node that is enrolled again gets a new certificate, every agent hears of
   expectEnd(await cluster.coordinator(['bootstrap', '--yes'], { stateDir: learnt }), 0);
   expect(cluster.record(learnt)!.generation).toBe(before + 1);
   expect(cluster.etcdPids()).toEqual(pids);
-  // The state from before does not know the new certificate: it takes the agent for a stranger.
+  // The older state does not have the new certificate, so it rejects the agent.
   expectEnd(await cluster.bootstrap(), 7, 'etcd1', 'most recent enrolment');
 });

@@ -1,4 +1,7 @@
-/** One node and five; RSA and P-384; the runbook's three cfssl files: what a topology may say, carried through to etcd. */
+/**
+ * Topology options carried through to etcd: one and five nodes, RSA and P-384 keys, and the runbook's three cfssl
+ * files.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
@@ -15,9 +18,9 @@ import {
 let cluster: TestCluster;
 afterEach(() => cluster.close());
 
-test('a single node on an IPv6 address, with ECDSA P-384 keys, becomes a healthy cluster of one, and openssl accepts what it shows', async () => {
+test('a single IPv6 node with ECDSA P-384 keys bootstraps, and openssl verifies its certificates', async () => {
   cluster = await testCluster({ nodes: 1, pki: '{ key: { algo: ecdsa, size: 384 } }', address: '::1' });
-  // As an agent listens by default.
+  // This is the agent's default listen address.
   const [node] = cluster.nodes;
   node!.configure({ listen: `"[::]:${node!.ports.agent}"` });
   await cluster.prepare();
@@ -26,7 +29,7 @@ test('a single node on an IPv6 address, with ECDSA P-384 keys, becomes a healthy
   await expectVerified(cluster);
 });
 
-test('a single node with RSA 2048 keys becomes a healthy cluster of one, is good for every name and address that it is given, and can have another quota', async () => {
+test('a single node with RSA 2048 keys bootstraps with extra SANs, and its quota can be changed', async () => {
   cluster = await testCluster({ nodes: 1, pki: '{ key: { algo: rsa, size: 2048 } }' });
   const [node] = cluster.nodes;
   const more = "dns: ['*.example.org'], ips: [10.99.0.1], listenClient: [127.0.0.9]";
@@ -42,7 +45,7 @@ test('a single node with RSA 2048 keys becomes a healthy cluster of one, is good
   expect(dns).toContain('*.example.org');
   const there = { clientURL: `https://127.0.0.9:${node!.ports.client}` } as TestNode;
   expectEnd(await cluster.etcdctl(['endpoint', 'health'], [there]), 0);
-  // Its restart stops the service: a script has to say that it knows.
+  // Restarting the only member causes an outage, so a script must pass --yes.
   expect((await cluster.coordinator(['quota', 'set', '3GiB'])).code).not.toBe(0);
   expect(cluster.nodes[0]!.confValue('ETCD_QUOTA_BACKEND_BYTES')).toBeUndefined();
   const { stdout } = await cluster.must(['quota', 'set', '3GiB', '--yes', '-o', 'json']);
@@ -60,7 +63,7 @@ test('five nodes become one healthy cluster that tolerates two failures', async 
   expect(JSON.parse(stdout)).toMatchObject({ quorum: { voters: 5, healthy: 5, tolerates: 2 } });
 });
 
-test("the runbook's three cfssl files, as they are, give the subject and expiry of every certificate", async () => {
+test("the runbook's three cfssl files set the certificate subject, issuer and expiry", async () => {
   cluster = await testCluster({
     nodes: 1,
     pki: '{ caCsr: etcd-root-ca-csr.json, csr: etcd-csr.json, config: etcd-gencert.json }',
@@ -87,7 +90,7 @@ test("the runbook's three cfssl files, as they are, give the subject and expiry 
   await expectVerified(cluster);
 });
 
-test('a cfssl file that is missing is named before anything is made', async () => {
+test('init reports a missing cfssl file before creating anything', async () => {
   cluster = await testCluster({ nodes: 1, pki: '{ csr: nowhere.json }' });
   expectEnd(await cluster.coordinator(['init', '-f', cluster.topologyFile]), 2, 'nowhere.json');
   expect(cluster.record()).toBeUndefined();
@@ -101,13 +104,13 @@ function pemOf({ nodes }: TestCluster, name: string): string {
   return readFileSync(join(nodes[0]!.confDir, name), 'utf8');
 }
 
-/** The public key of the server certificate, in openssl's words. */
+/** Returns the output of `openssl x509 -text` for the server certificate. */
 async function shownKey({ nodes }: TestCluster): Promise<string> {
   const file = join(nodes[0]!.confDir, 'etcd.pem');
   return (await runProgram('openssl', ['x509', '-noout', '-text', '-in', file])).stdout;
 }
 
-/** `openssl verify`, for both usages, of what etcd shows to clients and to peers. */
+/** Runs `openssl verify` on the server and peer certificates, for both server and client usage. */
 async function expectVerified({ nodes }: TestCluster, address = nodes[0]!.address): Promise<void> {
   const { confDir } = nodes[0]!;
   for (const [leaf, ca] of [

@@ -1,4 +1,4 @@
-/** Certificates are renewed beside a running cluster, before their end and after it. */
+/** Certificate renewal on a running cluster, before and after expiry. */
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
@@ -15,7 +15,9 @@ interface Row {
   readonly standing: string;
 }
 
-/** Certificates are made valid from five minutes before now, to the nearest minute: half a minute more or less is left. */
+/**
+ * Certificates are backdated by five minutes, rounded to the nearest minute, so the remaining lifetime varies by ±30 s.
+ */
 async function worldOf(
   { onTestFinished }: TestContext,
   expiry?: string,
@@ -43,7 +45,7 @@ function extendLifetimes({ cluster }: HealingWorld): void {
   writeFileSync(file, readFileSync(file, 'utf8').replaceAll('6m45s', '87600h'));
 }
 
-/** By one command. */
+/** A single command must restore the cluster's health. */
 async function comesBack({ cluster }: HealingWorld): Promise<void> {
   await cluster.must(['certs', 'renew', '--due']);
   await waitFor('a healthy cluster', async () => (await cluster.coordinator(['status'])).code === 0, 60_000);
@@ -55,11 +57,11 @@ const serials = (world: HealingWorld) =>
   );
 
 describe('certificates', () => {
-  test('are made anew while clients connect and write, and nothing restarts', async (context) => {
+  test('are renewed while clients connect and write, without a restart', async (context) => {
     const world = await worldOf(context);
     const pids = world.cluster.etcdPids();
     const before = { rows: await check(world), serials: serials(world) };
-    // Of each node its own four and three CAs; of the coordinator two and three.
+    // Each node has four certificates and three CAs. The coordinator has two certificates and three CAs.
     expect(before.rows).toHaveLength(3 * 7 + 5);
     const due = await world.cluster.must(['certs', 'renew', '--due']);
     expect(due.stdout).toContain('no certificate was renewed');
@@ -76,7 +78,7 @@ describe('certificates', () => {
     const renewed = await check(world);
     const endOf = (rows: readonly Row[], name: string) => rows.find((row) => row.name === name)!.notAfter;
     expect(endOf(renewed, 'etcd CA')).toBe(endOf(before.rows, 'etcd CA'));
-    // Agents go on knowing each other, also one that starts anew.
+    // The agents still authenticate each other, even after a restart.
     await world.nodes[1]!.endAgent();
     await world.nodes[1]!.startAgent();
     await world.whole(30_000);
@@ -85,14 +87,14 @@ describe('certificates', () => {
     expect(JSON.parse(status.stdout).rewrittenFiles).toEqual([]);
   });
 
-  test('that live a few minutes are renewed again and again, without a failed connection', async (context) => {
+  test('with a lifetime of minutes are renewed repeatedly without a failed connection', async (context) => {
     const world = await worldOf(context, '8m');
     const { topologyFile } = world.cluster;
     const stop = await knock(world.cluster, 3);
     const seen = new Set(serials(world));
     for (let round = 0; seen.size < 4 * 6; round += 1) {
       expect(round).toBeLessThan(60);
-      // By itself, and by what is run anyway.
+      // Both `certs renew --due` and a routine `apply` renew certificates.
       await world.cluster.must(round % 2 === 0 ? ['certs', 'renew', '--due'] : ['apply', '-f', topologyFile]);
       for (const serial of serials(world)) seen.add(serial);
       await sleep(2_000);
@@ -100,13 +102,13 @@ describe('certificates', () => {
     expect((await stop()).failures).toEqual([]);
   });
 
-  test('whose CA was renewed in time, and no member restarted: the next renewal restarts them', async (context) => {
+  test('recover with one renewal if the CA was renewed but the members still use the expired copy', async (context) => {
     const world = await worldOf(context, '6m45s', '6m45s');
     const { cluster } = world;
     extendLifetimes(world);
     await cluster.must(['certs', 'renew']);
     await waitFor(
-      'the end of the CAs that members know',
+      'the loaded CAs to expire',
       async () => (await check(world, 7).catch(() => [])).some(({ name }) => name === 'etcd CA in use'),
       180_000,
       1_000,
@@ -115,7 +117,7 @@ describe('certificates', () => {
     expect((await check(world)).map(({ standing }) => standing)).not.toContain('expired');
   });
 
-  test('whose CA ends with them are renewed with it, and members know it after a restart', async (context) => {
+  test('are renewed together with an expiring CA, which members load on restart', async (context) => {
     const world = await worldOf(context, '9m', '9m');
     const { cluster } = world;
     const former = await cluster.etcdctlVariables();
@@ -133,12 +135,12 @@ describe('certificates', () => {
     await world.roundWithoutOutage(async () => {
       await cluster.must(['restart', '--pending', '--yes']);
     });
-    // One that is down for its restart refuses connections.
+    // A restarting member refuses connections.
     expect(
       (await stop()).failures.filter((why) => !/ECONNREFUSED|hang up|ECONNRESET|disconnected/.test(why)),
     ).toEqual([]);
     expectEnd(await cluster.coordinator(['restart', '--pending', '--yes']), 0);
-    // A client that knows the former CA, and has a certificate of it.
+    // This client still has the previous CA certificate and a client certificate issued by it.
     const args = ['get', 'x'];
     const { code, stderr } = await runProgram(cluster.binaries.etcdctl, args, {
       env: Object.fromEntries(copies),
@@ -146,11 +148,11 @@ describe('certificates', () => {
     expect(code, stderr).toBe(0);
   });
 
-  test('that have expired with their CAs come back by one command too', async (context) => {
+  test('recover with one renewal after they and their CAs have expired', async (context) => {
     const world = await worldOf(context, '6m45s', '6m45s');
     extendLifetimes(world);
     await waitFor(
-      'the end of CAs and certificates',
+      'the CAs and certificates to expire',
       async () =>
         (await check(world, 7).catch(() => [])).filter(({ standing }) => standing === 'expired').length >= 9,
       180_000,

@@ -1,6 +1,6 @@
 /**
- * Cipher suites, friendly spellings and `member move-leader` on one cluster with RSA keys. The default is etcd 3.4,
- * which uses TLS 1.2 for every connection.
+ * Cipher suites, alternative spellings of settings and `member move-leader` on one cluster with RSA keys. The default
+ * is etcd 3.4, which uses TLS 1.2 for every connection.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -54,11 +54,11 @@ describe(`etcd ${version}`, () => {
     return () => world.close();
   });
 
-  test('members enforce the suites from the bootstrap on', async () => {
+  test('members enforce the cipher suites after bootstrap', async () => {
     expect(await negotiable()).toEqual([aes128]);
   });
 
-  test('equal values in other spellings are no change', async () => {
+  test('apply treats equivalent spellings of a value as unchanged', async () => {
     const before = state();
     const same = `heartbeatInterval: 100, electionTimeout: 1000, autoCompactionMode: periodic, autoCompactionRetention: 168, quotaBackendBytes: 1024 MiB, options: { ETCD_CIPHER_SUITES: ${aes128} }`;
     expectEnd(await apply(same, '--dry-run', '--exit-code'), 0);
@@ -66,7 +66,7 @@ describe(`etcd ${version}`, () => {
     expect(state()).toEqual(before);
   });
 
-  test('suites for another key type and suites that the running members lack change nothing', async () => {
+  test('apply refuses suites for another key type, or with no overlap with the running members', async () => {
     const before = state();
     expectEnd(await apply(suites(ecdsa)), 2);
     expectEnd(await apply(suites(ecdsa, aes256)), 6);

@@ -1,4 +1,4 @@
-/** Certificates for applications, and etcd's access control: who comes in, and who does not any more. */
+/** Application client certificates, their revocation, and etcd authentication. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createRequest, generateKey, readCertificate } from '@etcd-agent/pki';
@@ -35,7 +35,7 @@ async function client(name: string, ...more: string[]): Promise<Client> {
   return { directory, keyFile: join(directory, 'client-key.pem') };
 }
 
-/** What each member answers to a read of this key with these files. */
+/** Reads `key` from each member with the client's certificate, and returns the outcomes. */
 async function reads({ directory, keyFile }: Client, key = 'app/x'): Promise<string[]> {
   const { cluster, nodes } = world;
   return Promise.all(
@@ -54,7 +54,7 @@ async function reads({ directory, keyFile }: Client, key = 'app/x'): Promise<str
 
 const all = (answer: string) => world.nodes.map(() => answer);
 
-test('an application comes in with its certificate, or with one for a key of its own, until it is revoked', async () => {
+test('a client certificate, with a generated key or from a CSR, is accepted until it is revoked', async () => {
   const { cluster, nodes } = world;
   const app = await client('app');
   const own = join(cluster.dir, 'own-key.pem');
@@ -64,7 +64,7 @@ test('an application comes in with its certificate, or with one for a key of its
   writeFileSync(csr, await createRequest({ key, subject: { CN: 'root', names: [] } }));
   const other = { ...(await client('own', '--csr', csr)), keyFile: own };
   const certificate = readCertificate(readFileSync(join(other.directory, 'client.pem'), 'utf8'));
-  // What the request says of itself does not count.
+  // The subject in the CSR is ignored.
   expect(certificate).toMatchObject({
     subject: { CN: 'own' },
     usages: expect.arrayContaining(['client auth']),
@@ -79,11 +79,11 @@ test('an application comes in with its certificate, or with one for a key of its
   expect(revoked.stderr).toContain(`${away.name} does not enforce the revocation yet`);
   expect(await reads(app)).toEqual(['away', 'away', 'ok']);
   await away.startAgent();
-  // As the daily timer does.
+  // The daily timer runs this command.
   await cluster.must(['certs', 'renew', '--due']);
   expect([await reads(app), await reads(other)]).toEqual([all('away'), all('ok')]);
 
-  // Somebody else may have the former key.
+  // The revoked key may be compromised, so it is not reused.
   const former = readFileSync(app.keyFile, 'utf8');
   expect(await reads(await client('app'))).toEqual(all('ok'));
   expect(readFileSync(app.keyFile, 'utf8')).not.toBe(former);
@@ -92,7 +92,7 @@ test('an application comes in with its certificate, or with one for a key of its
   expect(readFileSync(app.keyFile, 'utf8')).toBe(kept);
 });
 
-test('one that is connected when it is revoked goes on, and ends with a restart of the members', async () => {
+test('a connected client keeps its watch after revocation, until the members restart', async () => {
   const { cluster, nodes } = world;
   const { directory, keyFile } = await client('watcher');
   const env = {
@@ -106,10 +106,10 @@ test('one that is connected when it is revoked goes on, and ends with a restart 
     await put(value);
     return watch.stdout().includes(value);
   };
-  await waitFor('the watch to tell of a change', told('before'), 60_000, 100);
+  await waitFor('the watch to report a change', told('before'), 60_000, 100);
   const revoked = await cluster.must(['certs', 'revoke', 'watcher', '--yes']);
   expect(revoked.stderr).toContain('established connections stay open');
-  await waitFor('the watch to tell of another', told('meanwhile'), 60_000, 100);
+  await waitFor('the watch to report another change', told('meanwhile'), 60_000, 100);
   await cluster.must(['restart', '--yes'], { timeoutMs: 120_000 });
   await put('afterwards');
   await sleep(1_000);
@@ -118,18 +118,18 @@ test('one that is connected when it is revoked goes on, and ends with a restart 
   await watch.ended;
 });
 
-test('a list of revoked certificates that is damaged is put right before anybody is turned away for long', async () => {
+test('a corrupt CRL is repaired, and the members accept clients again', async () => {
   const [node] = world.nodes as [TestNode];
   const app = await client('damaged');
   writeFileSync(join(node.confDir, 'etcd.crl'), 'damaged');
   await waitFor(
-    'the member to take clients again',
+    'the member to accept clients again',
     async () => (await reads(app)).every((answer) => answer === 'ok'),
     30_000,
   );
 });
 
-test('access control waits until etcd knows every application; with it on, a member that has lost its data joins again', async () => {
+test('auth enable requires a user for every client, and a wiped member rejoins with auth enabled', async () => {
   const { cluster, nodes } = world;
   const [node, other] = nodes as [TestNode, TestNode];
   const app = await client('app');
@@ -154,7 +154,7 @@ test('access control waits until etcd knows every application; with it on, a mem
   expect(await reads(app, 'others/x')).toEqual(all('ok'));
 });
 
-test('a renewal keeps what the application was made with', async () => {
+test('renewing a client certificate keeps its key and original options', async () => {
   const { cluster } = world;
   const out = join(cluster.dir, 'db');
   await cluster.must(['certs', 'client', 'db', '--for', 'patroni', '--expiry', '2400h', '--out', out]);
@@ -169,7 +169,7 @@ test('a renewal keeps what the application was made with', async () => {
   expect(notAfter.getTime() - notBefore.getTime()).toBe(2_400 * 3_600_000);
 });
 
-test('what is no name, no request, or of another cluster is refused, and nothing is written', async () => {
+test('an invalid name, CSR or expiry, or a foreign output directory, is refused and nothing is written', async () => {
   const { cluster } = world;
   const file = join(cluster.dir, 'strange');
   writeFileSync(file, 'x'.repeat(100_000));

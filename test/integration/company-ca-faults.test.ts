@@ -113,7 +113,7 @@ test('a rotation can be aborted at every stage, and a resumed one changes nothin
   await operator.expectHealthy();
 });
 
-test('--stolen bars the previous clients and operator: under the same root, to a signer, and from a signer', async () => {
+test('--stolen locks out previous clients and the operator: same root, to a signer, and from a signer', async () => {
   const { operator, company } = await setUp();
   const { clients } = operator;
   const first = await company(2);

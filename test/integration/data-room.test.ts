@@ -1,4 +1,4 @@
-/** What operators do to keys and to room. */
+/** Operator commands for keys and database space. */
 import { rotatingEtcd } from '../support/index.js';
 import { dataRoomRows } from '../worlds/loopback/data-room-rows.js';
 

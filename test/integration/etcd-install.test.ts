@@ -1,4 +1,7 @@
-/** etcd brought to hosts that have none by the link: what goes wrong on the way, and the cluster that is made of it. */
+/**
+ * Uploading etcd over the agent link to hosts that lack it: upload failures, and bootstrapping with the uploaded
+ * binary.
+ */
 
 import { createHash } from 'node:crypto';
 import {
@@ -37,7 +40,7 @@ beforeAll(async () => {
   for (const node of cluster.nodes) node.configure({ etcdBinary: 'auto' });
 }, 60_000);
 
-/** The topology with this file, written where the operator has it. */
+/** Writes a topology file that installs etcd from this archive. */
 function topologyWith({ file, sha256 }: Archive): void {
   const install = `install: { from: file, file: "${file}", sha256: "${sha256}" }`;
   cluster.writeTopology(cluster.topologyText().replace('etcd: {', `etcd: { ${install},`));
@@ -57,14 +60,14 @@ function rowsOf({ stdout }: Outcome): Row[] {
 }
 const install = (...words: string[]) => cluster.coordinator(['etcd', 'install', '-o', 'json', ...words]);
 
-test('init refuses a file that is another one than its hash says, and makes no state', async () => {
+test('init refuses an archive with a SHA-256 mismatch and creates no state', async () => {
   topologyWith({ ...good, sha256: 'ab'.repeat(32) });
   const outcome = await cluster.coordinator(['init', '-f', cluster.topologyFile]);
   expectEnd(outcome, 2, `SHA-256 ${good.sha256}, expected abab`);
   expect(existsSync(join(cluster.stateDir, 'cluster.yaml'))).toBe(false);
 });
 
-test('init keeps the file, by its hash; a dry run and check say where it would go, and send nothing', async () => {
+test('init stores the archive by hash; check and a dry run report the upload but send nothing', async () => {
   topologyWith(good);
   await cluster.prepare();
   expect(sizeOf(join(cluster.stateDir, 'etcd', good.sha256))).toBe(statSync(good.file).size);
@@ -80,10 +83,10 @@ test('init keeps the file, by its hash; a dry run and check say where it would g
   for (const node of cluster.nodes) expect(existsSync(etcds(node))).toBe(false);
 }, 60_000);
 
-test('an agent that is killed in the middle keeps what it has, and the next run goes on from there', async () => {
+test('an upload interrupted by killing the agent resumes from the partial file', async () => {
   const node = cluster.node('etcd0');
   const running = cluster.startCoordinator(['etcd', 'install', 'etcd0', '-o', 'json']);
-  await waitFor('some of the file', () => sizeOf(part(node, good)) > 3 * MiB, 30_000, 2);
+  await waitFor('a partial upload', () => sizeOf(part(node, good)) > 3 * MiB, 30_000, 2);
   await node.endAgent();
   const cut = await running.ended;
   expect(cut.code).not.toBe(0);
@@ -91,7 +94,7 @@ test('an agent that is killed in the middle keeps what it has, and the next run 
   const had = sizeOf(part(node, good));
   expect(had).toBeLessThan(statSync(good.file).size);
   await node.startAgent();
-  // What is there is not sent again: were it, garbage in it would not be noticed.
+  // The partial file is not sent again, so it must be an intact prefix of the archive.
   const whole = readFileSync(good.file);
   expect(readFileSync(part(node, good)).equals(whole.subarray(0, had))).toBe(true);
   const again = await install('etcd0');
@@ -102,7 +105,7 @@ test('an agent that is killed in the middle keeps what it has, and the next run 
   expect(existsSync(join(etcds(node), 'incoming'))).toBe(false);
 }, 90_000);
 
-test('what was damaged on the way is found by its hash and sent anew; leftovers of dead attempts go', async () => {
+test('a corrupt partial upload fails its checksum and is resent, and stale leftovers are removed', async () => {
   const node = cluster.node('etcd1');
   mkdirSync(join(etcds(node), 'incoming', 'unpacked'), { recursive: true });
   writeFileSync(join(etcds(node), 'incoming', 'unpacked', 'etcd'), 'half');
@@ -116,7 +119,7 @@ test('what was damaged on the way is found by its hash and sent anew; leftovers 
   expectEnd(await install('etcd1'), 0);
 }, 90_000);
 
-test('a full disk is told before anything is sent', async ({ skip }) => {
+test('insufficient disk space is reported before anything is uploaded', async ({ skip }) => {
   const node = cluster.node('etcd2');
   const disk = mountSmall(etcds(node), '60m', skip);
   try {
@@ -130,7 +133,7 @@ test('a full disk is told before anything is sent', async ({ skip }) => {
   }
 }, 60_000);
 
-test('an archive with a link for etcd is refused, and what is in use stays', async () => {
+test('an archive in which etcd is a symlink is refused, and the installed version is kept', async () => {
   const node = cluster.node('etcd0');
   const trap = join(cluster.dir, 'trap');
   mkdirSync(trap);
@@ -176,7 +179,7 @@ test('an archive for another architecture is refused before anything is uploaded
   expectEnd(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
 });
 
-test('bootstrap installs it where it is still missing, and starts a cluster of it', async () => {
+test('bootstrap installs etcd on the hosts that lack it and starts the cluster with it', async () => {
   const outcome = await cluster.bootstrap();
   expect(outcome.stderr).toContain('Install etcd on etcd2');
   await expectWhole(cluster, outcome);
@@ -190,7 +193,7 @@ test('bootstrap installs it where it is still missing, and starts a cluster of i
   );
 }, 120_000);
 
-test('a run again finds everything there, and changes nothing', async () => {
+test('a repeated install reports etcd as present on every node', async () => {
   const outcome = await install();
   expectEnd(outcome, 0);
   expect(rowsOf(outcome).map(({ result }) => result)).toEqual(['present', 'present', 'present']);
@@ -203,7 +206,7 @@ test('apply does not store a binary for another architecture while the cluster r
   expect(existsSync(join(cluster.stateDir, 'etcd', foreign.sha256))).toBe(false);
 });
 
-test('another file is refused where members run: that would be an upgrade. A bootstrap goes on all the same', async () => {
+test('install refuses another version while members run, and bootstrap still succeeds', async () => {
   const pids = cluster.etcdPids();
   topologyWith(etcdArchive(cluster.dir, '3.5.16'));
   expectEnd(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);

@@ -11,7 +11,7 @@ import { wrongClock } from '../support/faketime.js';
 import { programs } from '../support/programs.js';
 import { rcloneProgram, s3Missing, s3NotRun } from '../support/s3-server.js';
 
-test('a cluster, an exported state and a snapshot of the first release open whole, and the cluster goes on', () => {
+test('format 1 opens with its cluster, state export and snapshot, and the cluster keeps working', () => {
   const stdout = runFixture(
     1,
     '3.4.23',

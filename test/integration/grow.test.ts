@@ -1,4 +1,4 @@
-/** A running cluster gets and loses nodes by its topology, while a client writes. */
+/** Adding and removing nodes through the topology while a client writes. */
 import { readFileSync, renameSync } from 'node:fs';
 import { beforeAll, expect, test } from 'vitest';
 import { describeOutcome, expectEnd, rotatingEtcd, sleep, type TestNode, waitFor } from '../support/index.js';
@@ -20,7 +20,7 @@ beforeAll(async () => {
   return () => world.close();
 });
 
-/** The topology with these nodes alone. */
+/** Writes a topology with only these nodes, and returns its path. */
 function withNodes(kept: readonly TestNode[]): string {
   const names = world.nodes.filter((node) => !kept.includes(node)).map(({ name }) => name);
   world.cluster.writeTopology(
@@ -32,7 +32,7 @@ function withNodes(kept: readonly TestNode[]): string {
   return world.cluster.topologyFile;
 }
 
-/** `nodes` come to those that `all` has beside them. */
+/** Adds `nodes` to the cluster. `all` lists every node of the resulting topology. */
 async function join(nodes: readonly TestNode[], all: readonly TestNode[]): Promise<void> {
   const { cluster } = world;
   const applied = await cluster.coordinator(['apply', '-f', withNodes(all)]);
@@ -43,7 +43,7 @@ async function join(nodes: readonly TestNode[], all: readonly TestNode[]): Promi
   expect(outcome.code, describeOutcome(outcome)).toBe(0);
 }
 
-/** Each restart stops the service: no client writes meanwhile. */
+/** Each restart causes an outage, so no client writes during this check. */
 async function restartsAll(nodes: readonly TestNode[]): Promise<void> {
   const pids = nodes.map((node) => node.etcdPid());
   const { cluster } = world;
@@ -54,9 +54,10 @@ async function restartsAll(nodes: readonly TestNode[]): Promise<void> {
   expectEnd(await cluster.coordinator(['status']), 0);
 }
 
-test('of one node is restarted once the outage is agreed to', () => restartsAll(world.nodes.slice(0, 1)));
+test('a one-node cluster restarts only after the outage is confirmed', () =>
+  restartsAll(world.nodes.slice(0, 1)));
 
-test('of one node is not restarted while its data is gone from the disk', async () => {
+test('a one-node cluster refuses a restart while its data is missing', async () => {
   const [first] = world.nodes as [TestNode];
   const [member, aside] = [`${first.dataDir}/member`, `${first.dir}/aside`];
   renameSync(member, aside);
@@ -85,9 +86,9 @@ async function grows(from: number, to: number, names: readonly string[] = []): P
   expectEnd(await world.cluster.coordinator(['status']), 0);
 }
 
-test('of one node grows to three, and no write is lost', () => grows(1, 3));
+test('a one-node cluster grows to three nodes without losing a write', () => grows(1, 3));
 
-test('corrects the address of a node that has never come, and is rid of it again', async () => {
+test('a node that never joined can have its address corrected and can be removed', async () => {
   const { cluster, nodes } = world;
   const absent = nodes[3]!;
   const file = withNodes(nodes.slice(0, 4));
@@ -100,9 +101,10 @@ test('corrects the address of a node that has never come, and is rid of it again
   expectEnd(await cluster.coordinator(['status']), 0);
 });
 
-test('grows while a member is wiped, and no write is lost', () => grows(3, 5, ['etcd1']));
+test('the cluster grows to five nodes while a member is wiped, without losing a write', () =>
+  grows(3, 5, ['etcd1']));
 
-test('does not grow and change its settings at once', async () => {
+test('apply refuses to add a node and change settings at the same time', async () => {
   const { cluster } = world;
   const text = readFileSync(withNodes(world.nodes.slice(0, 5)), 'utf8');
   const [line = ''] = text.split('\n').filter((each) => each.includes('name: etcd4,'));
@@ -114,7 +116,7 @@ test('does not grow and change its settings at once', async () => {
   expect(refused.stderr).toMatch(/adds nodes and changes others/);
 });
 
-test('loses a node only where its member was removed by name before', async () => {
+test('apply drops a node only after its member was explicitly removed', async () => {
   const { cluster } = world;
   const { nodes } = cluster;
   const file = withNodes(nodes.slice(0, 3));
@@ -128,13 +130,13 @@ test('loses a node only where its member was removed by name before', async () =
     },
     { of: nodes.slice(0, 3) },
   );
-  // Their agents still run, and hear of newer generations.
+  // The removed nodes' agents are still running and see the newer generations.
   await sleep(8_000);
   expect(await world.list(nodes.slice(0, 3))).toHaveLength(3);
   expectEnd(await cluster.coordinator(['status']), 0);
 });
 
-test('moves from three hosts to three others while clients write', async () => {
+test('the cluster moves from three hosts to three others while clients write', async () => {
   const { cluster, nodes } = world;
   const [former, next] = [nodes.slice(0, 3), nodes.slice(5, 8)];
   await world.roundWithoutOutage(
@@ -148,7 +150,7 @@ test('moves from three hosts to three others while clients write', async () => {
   expectEnd(await cluster.coordinator(['status']), 0);
 });
 
-test('gets another host in the place of one, which leaves once the new one has joined', async () => {
+test('a replaced healthy host is removed only after its replacement has joined', async () => {
   const { cluster, nodes } = world;
   const [former, joining] = [nodes[5]!, nodes[8]!];
   const next = nodes.slice(6, 9);
@@ -159,7 +161,7 @@ test('gets another host in the place of one, which leaves once the new one has j
   expect(applied.code, describeOutcome(applied)).toBe(0);
   expect(applied.stderr).toContain('etcd5 will be removed after');
   expect((await cluster.must(['topology'])).stdout).toMatch(/name: etcd5\b/);
-  // The same file again: the name was typed once.
+  // Applying the same file again does not require --remove a second time.
   const again = await cluster.coordinator(['apply', '-f', withNodes(next)]);
   expect(again.stderr).toContain('etcd5 will be removed after');
   await world.roundWithoutOutage(
@@ -178,7 +180,7 @@ test('gets another host in the place of one, which leaves once the new one has j
   expectEnd(await cluster.coordinator(['apply', '-f', withNodes(next), '--dry-run', '--exit-code']), 0);
 });
 
-test('gets another host in the place of one that is dead, which leaves at once', async () => {
+test('a replaced dead host is removed immediately, before its replacement joins', async () => {
   const { cluster, nodes } = world;
   const [dead, joining] = [nodes[6]!, nodes[9]!];
   const next = nodes.slice(7);
@@ -197,7 +199,7 @@ test('gets another host in the place of one that is dead, which leaves at once',
   expectEnd(await cluster.coordinator(['status']), 0);
 });
 
-test('of two members is restarted once the outage is agreed to', async () => {
+test('a two-member cluster restarts only after the outage is confirmed', async () => {
   await world.cluster.must(['member', 'remove', 'etcd7', '--yes']);
   await restartsAll(world.nodes.slice(8));
 });

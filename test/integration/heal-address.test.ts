@@ -1,4 +1,4 @@
-/** A host without the address that the cluster knows it by may be a clone: its agent starts nothing until the address is there. */
+/** A host that lacks its member's address may be a clone, so its agent starts nothing until the address is present. */
 import { afterAll, expect, test } from 'vitest';
 import {
   addLoopbackAddress,
@@ -11,7 +11,7 @@ import {
 import { eventLines, newestEvent } from '../worlds/loopback/agent-record.js';
 import { powerOff } from '../worlds/loopback/faults.js';
 
-/** Of the block for measurements between networks: in use by nobody, and not loopback to those who ask. */
+/** From the network benchmarking range: otherwise unused, and not classified as loopback. */
 const address = '198.18.77.1';
 /** A healthy node without peers starts its etcd within a second. */
 const quietMs = 3_000;
@@ -19,7 +19,7 @@ const quietMs = 3_000;
 let alias: LoopbackAddress | undefined;
 afterAll(() => alias?.remove());
 
-test('etcd is not started on a host without the address of its member, and is when the address is back', async (context) => {
+test("etcd is not started while the host lacks its member's address, and starts when it returns", async (context) => {
   alias = addLoopbackAddress(address, (why) => context.skip(why));
   const cluster = await testCluster({ nodes: 1, address });
   const node = cluster.nodes[0]!;
@@ -32,13 +32,13 @@ test('etcd is not started on a host without the address of its member, and is wh
   const mark = newestEvent(node);
   await node.startAgent();
   const waits = `waiting wrongAddress ${node.peerURL} `;
-  await waitFor('why it waits', () => eventLines(node, mark).some((line) => line.startsWith(waits)));
+  await waitFor('the waiting event', () => eventLines(node, mark).some((line) => line.startsWith(waits)));
   await sleep(quietMs);
   expect(eventLines(node, mark).filter((line) => /^(decided|done) /.test(line))).toEqual([]);
   expect(node.etcdPids()).toEqual([]);
 
   alias.add();
-  await waitFor('its start', () => eventLines(node, mark).includes('done startEtcd startEtcd'));
+  await waitFor('etcd to start', () => eventLines(node, mark).includes('done startEtcd startEtcd'));
   await waitFor('a healthy member', async () => (await cluster.coordinator(['health'])).code === 0);
   await cluster.close();
 });

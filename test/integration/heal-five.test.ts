@@ -1,4 +1,4 @@
-/** Five members: two broken at once, and one broken beside a silent one. */
+/** Five members: two fail at once, and one fails while another is unresponsive. */
 import { rotatingEtcd } from '../support/index.js';
 import { tellFiveRows } from '../worlds/loopback/five-rows.js';
 

@@ -1,4 +1,4 @@
-/** A node that does not go on just now: in a pause, where one repair after the other does not hold, and where etcd cannot start. */
+/** Healing that is blocked by a pause, by the minimum interval between repairs, or by an etcd that cannot start. */
 import { once } from 'node:events';
 import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -13,7 +13,7 @@ import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
 let world: HealingWorld;
 
-/** Longer than any time of the policy after which something would be done. */
+/** Longer than every policy delay that could trigger an action. */
 const quietMs = 5_000;
 
 beforeAll(async () => {
@@ -21,7 +21,7 @@ beforeAll(async () => {
   return () => world.close();
 });
 
-test('a member that is wiped in a pause waits and says so; resumed, it joins again', async () => {
+test('a member wiped while healing is paused reports the pause, and rejoins after heal resume', async () => {
   const [node] = await world.followers();
   const oldId = await world.memberId(node!);
   await world.round(
@@ -44,8 +44,8 @@ test('a member that is wiped in a pause waits and says so; resumed, it joins aga
   world.expectRepaired(node!, 'rejoinDataGone', oldId);
 });
 
-test('a repair that did not hold is not repeated at once; told that it need not hold so long, the agent goes on', async () => {
-  // The one that was repaired a moment ago, in the test before.
+test('a second repair waits for the hold period, and proceeds when the period is shortened', async () => {
+  // This is the node that the previous test repaired.
   const node = world.nodes.find((each) =>
     eventLines(each).some((line) => /^decided rejoinDataGone/.test(line)),
   )!;
@@ -68,7 +68,7 @@ test('a repair that did not hold is not repeated at once; told that it need not 
   world.expectRepaired(node, 'rejoinDataGone', oldId);
 });
 
-test('an etcd whose port is taken is told with its last words and the next start; free again, it serves', async () => {
+test("a port conflict is reported with etcd's last log line, and etcd starts once the port is free", async () => {
   const [node] = await world.followers();
   await world.round(async () => {
     const mark = newestEvent(node!);
@@ -142,7 +142,7 @@ async function rewrittenFiles(): Promise<({ node: string } & RewrittenFile)[]> {
 
 async function says(node: TestNode, mark: number, what: RegExp): Promise<void> {
   await world.orTold(
-    waitFor(`${node.name} to say ${what.source}`, () =>
+    waitFor(`${node.name} to report ${what.source}`, () =>
       eventLines(node, mark).some((line) => what.test(line)),
     ),
   );

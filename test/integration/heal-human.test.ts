@@ -1,4 +1,6 @@
-/** An agent that is stopped (SIGSTOP) while a person replaces its member by hand: awake again, it does no harm. */
+/**
+ * An agent is suspended (SIGSTOP) while an operator manually replaces its member. It must do no harm when it resumes.
+ */
 import { beforeAll, expect, test } from 'vitest';
 import { waitFor } from '../support/index.js';
 import { journalOf, repairsOf } from '../worlds/loopback/agent-record.js';
@@ -6,7 +8,7 @@ import { replaceByHand } from '../worlds/loopback/by-hand.js';
 import { wipe } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
-/** In their order: one may be over before an observation sees it, and what comes after it does as well. */
+/** In order. Polling can miss a short stage, so any later stage also counts as reached. */
 const stages = ['removing', 'quarantining', 'adding', 'added', 'joining', 'promoting', 'finishing'];
 
 let world: HealingWorld;
@@ -17,7 +19,7 @@ beforeAll(async () => {
 });
 
 test.each(['added', 'removing'])(
-  'in the middle of its repair (%s): awake again, it ends with one healthy member',
+  'an agent suspended mid-repair (%s) ends with one healthy member after a manual replacement',
   async (stage) => {
     const node = world.nodes[0]!;
     await world.round(async () => {
@@ -31,7 +33,7 @@ test.each(['added', 'removing'])(
   },
 );
 
-test('without a repair: it takes the new member over and replaces nothing', async () => {
+test('an agent suspended while idle accepts the manually replaced member and starts no repair', async () => {
   const node = world.nodes[1]!;
   const before = repairsOf(node).length;
   let id = '';

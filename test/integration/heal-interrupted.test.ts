@@ -1,4 +1,4 @@
-/** Repairs that are interrupted: agent, etcd, or both killed at every stage. */
+/** Interrupted repairs: the agent, etcd or both are killed at every stage. */
 import { rotatingEtcd } from '../support/index.js';
 import { tellInterruptedRows } from '../worlds/loopback/interrupted-rows.js';
 

@@ -1,4 +1,6 @@
-/** Nodes that cannot reach each other: the minority does nothing, nobody is replaced for being silent, nothing is lost. */
+/**
+ * Network partitions: the minority takes no action, no member is replaced for being unreachable, and no write is lost.
+ */
 import { beforeAll, expect, test } from 'vitest';
 import { rotatingEtcd, sleep, waitFor } from '../support/index.js';
 import { eventLines, newestEvent, repairsOf } from '../worlds/loopback/agent-record.js';
@@ -9,7 +11,7 @@ import { Partitions } from '../worlds/loopback/partitions.js';
 let partitions: Partitions;
 let world: HealingWorld;
 
-/** Longer than any time of the policy after which something would be done. */
+/** Longer than every policy delay that could trigger an action. */
 const cutMs = 6_000;
 
 beforeAll(async () => {
@@ -18,7 +20,7 @@ beforeAll(async () => {
   return () => partitions.close();
 });
 
-test('a leader that is cut off: neither side does anything, the others go on, and it is back by itself', async () => {
+test('an isolated leader triggers no action, the majority accepts writes, and the member reconnects', async () => {
   const leader = await world.leader();
   const ids = () => Promise.all(world.nodes.map((node) => world.memberId(node)));
   const before = await ids();
@@ -40,7 +42,7 @@ test('a leader that is cut off: neither side does anything, the others go on, an
   expect(acted).toEqual([]);
 });
 
-test('a member that is not heard and hears is not replaced, and is well when the network is', async () => {
+test('a member behind a one-way partition is not replaced, and recovers with the network', async () => {
   const [node] = await world.followers();
   const others = world.nodes.filter((each) => each !== node);
   const id = await world.memberId(node!);
@@ -53,7 +55,7 @@ test('a member that is not heard and hears is not replaced, and is well when the
   expect(world.nodes.flatMap((each) => repairsOf(each))).toEqual([]);
 });
 
-test('cut off and wiped, it waits and says why; reached again, it joins again', async () => {
+test('an isolated, wiped member reports that it waits for quorum, and rejoins after the partition', async () => {
   const [node] = await world.followers();
   const others = world.nodes.filter((each) => each !== node);
   const oldId = await world.memberId(node!);
@@ -62,7 +64,7 @@ test('cut off and wiped, it waits and says why; reached again, it joins again', 
     async () => {
       partitions.isolate(node!);
       await wipe(node!, 'killed');
-      await waitFor('why it waits', () =>
+      await waitFor('the waiting event', () =>
         eventLines(node!, mark).some((line) => /^waiting rejoin.* quorum: /.test(line)),
       );
       await sleep(3_000);

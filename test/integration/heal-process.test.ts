@@ -1,4 +1,4 @@
-/** Processes that end, hang or have lost their files, and what is left alone. */
+/** etcd processes that exit, hang or lose their files, and cases that need no action. */
 import { rotatingEtcd } from '../support/index.js';
 import { tellProcessRows } from '../worlds/loopback/process-rows.js';
 

@@ -1,4 +1,6 @@
-/** Two of three are broken at once: nothing acts, everybody says why, and with one of them given back all of it heals. */
+/**
+ * Two of three members fail at once. No agent acts, each reports why, and the cluster heals when one member returns.
+ */
 import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
@@ -10,12 +12,12 @@ import { HealingWorld } from '../worlds/loopback/healing-world.js';
 let world: HealingWorld;
 let copyOfThird: string;
 
-/** Longer than any time of the policy after which something would be done. */
+/** Longer than every policy delay that could trigger an action. */
 const quietMs = 6_000;
 
 beforeAll(async () => {
   world = await HealingWorld.start({ version: rotatingEtcd('3.4.23') });
-  // For the rollback: by then the others have seen this member for long enough.
+  // The rollback test uses this copy. By then the peers have observed this member for long enough.
   const third = world.nodes[2]!;
   await powerOff(third);
   copyOfThird = copyDisk(third);
@@ -24,7 +26,7 @@ beforeAll(async () => {
   return () => world.close();
 });
 
-test('two of three without data: nobody acts, all say why, status ends with 4; one given back, both are healed', async () => {
+test('with two of three members wiped, no agent acts; restoring the data of one heals both', async () => {
   const [first, second, third] = world.nodes as [TestNode, TestNode, TestNode];
   const stash = join(first.dir, 'stash');
   const ids = await Promise.all([first, second].map((node) => world.memberId(node)));
@@ -57,7 +59,7 @@ test('two of three without data: nobody acts, all say why, status ends with 4; o
   world.expectRepaired(second, 'rejoinDataGone', ids[1]!);
 });
 
-test('two of three without power: the third does nothing; one that is back waits a minute for the other, which may know better', async () => {
+test('after two of three hosts lose power, the first to return waits a minute for the other', async () => {
   const [first, second, third] = world.nodes as [TestNode, TestNode, TestNode];
   const ids = await Promise.all(world.nodes.map((node) => world.memberId(node)));
   const mark = newestEvent(third);
@@ -78,14 +80,14 @@ test('two of three without power: the third does nothing; one that is back waits
   expect(await Promise.all(world.nodes.map((node) => world.memberId(node)))).toEqual(ids);
 });
 
-test('files deleted under a running member while another has no power: it votes on, and is replaced when the other is back', async () => {
+test('a running member with deleted files keeps voting, and is replaced once a stopped peer returns', async () => {
   const [first, second] = world.nodes as [TestNode, TestNode, TestNode];
   const oldId = await world.memberId(first);
   const pid = first.etcdPid();
   await world.round(
     async (writer) => {
       await powerOff(second);
-      // Peers notice by their own deadlines; what an observation saw before is not what is asked here.
+      // Peers detect the failure by their own timeouts. Ignore the events from before that.
       await world.explains(first, `both unreachable on ${second.name}`);
       const mark = newestEvent(first);
       await wipe(first, 'running');
@@ -101,7 +103,7 @@ test('files deleted under a running member while another has no power: it votes 
   world.expectRepaired(first, 'rejoinDataGone', oldId);
 });
 
-test('all lose power and one comes back with an older disk: it waits for the others, then joins again; nothing is lost', async () => {
+test('after a total power loss, a host with a rolled-back disk rejoins instead of starting etcd', async () => {
   const third = world.nodes[2]!;
   const oldId = await world.memberId(third);
   const mark = newestEvent(third);
@@ -117,7 +119,7 @@ test('all lose power and one comes back with an older disk: it waits for the oth
   expect(eventLines(third, mark).filter((line) => line.includes('startEtcd: '))).toEqual([]);
 });
 
-test('one without data and one silent: the silent one is not removed, and once it answers all is healed', async () => {
+test('with one member wiped and one hung, the hung member is kept and the cluster heals when it resumes', async () => {
   const [broken, silent, third] = world.nodes as [TestNode, TestNode, TestNode];
   const ids = await Promise.all(world.nodes.map((node) => world.memberId(node)));
   const marks = world.nodes.map(newestEvent);
@@ -142,7 +144,7 @@ test('one without data and one silent: the silent one is not removed, and once i
   expect(await world.memberId(silent)).toBe(ids[1]);
 });
 
-test('the last writes are on a host without power and in a log with one wrong bit, whose etcd is killed: it does not start on what is left', async () => {
+test('a member with a corrupt WAL is not started while the only other copy of recent writes is offline', async () => {
   const [broken, good, stale] = world.nodes as [TestNode, TestNode, TestNode];
   const oldId = await world.memberId(broken);
   const mark = newestEvent(broken);
@@ -150,7 +152,7 @@ test('the last writes are on a host without power and in a log with one wrong bi
     async () => {
       stale.pauseAgent();
       hang(stale);
-      // From now on a quorum is the other two.
+      // From here on, only the other two members form a quorum.
       await sleep(4_000);
       hang(broken);
       shortenRecord(broken.dataDir);
@@ -163,7 +165,7 @@ test('the last writes are on a host without power and in a log with one wrong bi
       await world.explains(broken, 'its WAL is corrupt');
       await good.startAgent();
     },
-    // The host that is back waits for none of the others, which both answer.
+    // The returning host does not wait, because both peers respond.
     { repaired: [broken] },
   );
   world.expectRepaired(broken, 'rejoinCorrupt', oldId);

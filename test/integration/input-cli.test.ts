@@ -1,6 +1,6 @@
 /**
- * The command line by itself, as people and scripts meet it: exit codes, one document on stdout, four facts in an error,
- * no questions without a terminal, a private state, CA files that are damaged. No agent runs.
+ * The CLI without any agents: exit codes, one document on stdout, error format, no prompts without a terminal, state
+ * file permissions and corrupt CA files.
  */
 import { chmodSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -27,7 +27,7 @@ beforeAll(async () => {
 const coordinator = (args: readonly string[], env: Record<string, string> = {}) =>
   runProgram(programs.coordinator, args, { env });
 
-/** A failure as everybody should meet it: nothing on stdout, what and what next on stderr, no stack. */
+/** Checks the standard failure format: empty stdout, an error on stderr, and no stack trace. */
 function expectFailure(outcome: Outcome, code: number, ...lines: readonly RegExp[]): void {
   expect(outcome.code, describeOutcome(outcome)).toBe(code);
   expect(outcome.stdout).toBe('');
@@ -58,12 +58,12 @@ describe('the command line', () => {
     [['events', '--since', 'yesterday'], /'yesterday' is invalid/m],
     [['apply'], /^error: required option '-f, --file <file>' not specified$/m],
     [['member', 'remove'], /^error: missing required argument 'node'$/m],
-  ])('%j exits 2 with the reason and where help is', async (args, line) => {
+  ])('%j exits 2 with the reason and a pointer to --help', async (args, line) => {
     const outcome = await coordinator(args);
     expectFailure(outcome, 2, line, /--help for usage/);
   });
 
-  it('--help and --version exit 0, on stdout', async () => {
+  it('--help and --version print to stdout and exit 0', async () => {
     for (const args of [['--help'], ['bootstrap', '--help'], ['--version']]) {
       const outcome = await coordinator(args);
       expect([outcome.code, outcome.stderr]).toEqual([0, '']);
@@ -71,7 +71,7 @@ describe('the command line', () => {
     }
   });
 
-  it('says the same of itself as the program that holds the commands', async () => {
+  it('prints the same help from the launcher as from the main program', async () => {
     const whole = join(programs.coordinator, '../../dist/main.js');
     for (const args of [['--help'], ['help', 'restore'], ['quota', 'set', '-h'], ['nothing', '--help']]) {
       const [quick, slow] = await Promise.all([
@@ -82,12 +82,12 @@ describe('the command line', () => {
     }
   });
 
-  it('runs a command that only has a word for help among its arguments', async () => {
+  it('treats --help after -- as an argument and runs the command', async () => {
     const outcome = await coordinator(['--state', join(cluster.dir, 'none'), 'data', 'get', '--', '--help']);
     expectFailure(outcome, 2, /there is no coordinator state in/);
   });
 
-  it('with a node that is not in the topology names those that are', async () => {
+  it('lists the valid nodes if given an unknown node', async () => {
     const outcome = await cluster.coordinator(['token', 'etcd9']);
     expectFailure(
       outcome,
@@ -115,7 +115,7 @@ describe('the command line', () => {
     'events --follow',
     'explain etcd0',
     'state export f',
-  ])('%s without a state says how to make one, and exits 2', async (command) => {
+  ])('%s without a state directory suggests init and exits 2', async (command) => {
     const outcome = await coordinator(['--state', join(cluster.dir, 'nowhere'), ...command.split(' ')]);
     expectFailure(
       outcome,
@@ -126,10 +126,10 @@ describe('the command line', () => {
     expect(existsSync(join(cluster.dir, 'nowhere'))).toBe(false);
   });
 
-  it('takes the state dir from the environment, and the flag before that', async () => {
+  it('reads the state directory from COORDINATOR_STATE, and --state overrides it', async () => {
     const env = { COORDINATOR_STATE: cluster.stateDir };
     expect((await coordinator(['env'], env)).code).toBe(0);
-    // etcdctl would look for the members behind the proxy.
+    // Without NO_PROXY, etcdctl would connect to the members through the proxy.
     const proxied = await coordinator(['env'], { ...env, HTTPS_PROXY: 'http://127.0.0.1:9' });
     expect(proxied.stdout).toMatch(/^export NO_PROXY="\$\{NO_PROXY:-\$no_proxy\}",127\.0\.0\.1/m);
     expect((await coordinator(['--state', '/nowhere', 'env'], env)).stderr).toContain(
@@ -137,19 +137,19 @@ describe('the command line', () => {
     );
   });
 
-  it('will not make a state where anything else is', async () => {
+  it('refuses to initialize a non-empty directory', async () => {
     const outcome = await coordinator(['--state', cluster.dir, 'init', '-f', cluster.topologyFile]);
     expectFailure(outcome, 6, /is not an empty directory$/m, /--state DIR/);
   });
 
-  it('will not make a state over a state', async () => {
+  it('refuses to overwrite an existing state', async () => {
     const before = readFileSync(join(cluster.stateDir, 'ca', 'etcd-root-ca-key.pem'), 'utf8');
     const outcome = await cluster.coordinator(['init', '-f', cluster.topologyFile]);
     expectFailure(outcome, 6, /already contains cluster state$/m, /never overwritten/);
     expect(readFileSync(join(cluster.stateDir, 'ca', 'etcd-root-ca-key.pem'), 'utf8')).toBe(before);
   });
 
-  it('asks nobody where there is no terminal: exit 2, naming --passphrase-file', async () => {
+  it('does not prompt for a passphrase without a terminal, and suggests --passphrase-file', async () => {
     expectFailure(
       await cluster.coordinator(['state', 'export', join(cluster.dir, 'sealed')]),
       2,
@@ -171,8 +171,8 @@ describe('the command line', () => {
   );
 });
 
-describe('a bad topology at init', () => {
-  it('is told in full, exits 2 and makes nothing', async () => {
+describe('init with a bad topology', () => {
+  it('reports every problem, exits 2 and creates nothing', async () => {
     const file = join(cluster.dir, 'bad.yaml');
     writeFileSync(
       file,
@@ -192,7 +192,7 @@ describe('a bad topology at init', () => {
     expect(existsSync(stateDir)).toBe(false);
   });
 
-  it('with an even number of voters is only a warning, on stderr', async () => {
+  it('only warns about an even number of voters', async () => {
     const even = await testCluster({ nodes: 2 });
     const outcome = await even.coordinator(['init', '-f', even.topologyFile]);
     expect(outcome.code, describeOutcome(outcome)).toBe(0);
@@ -202,7 +202,7 @@ describe('a bad topology at init', () => {
   });
 });
 
-describe('an edited topology that is applied', () => {
+describe('apply with an edited topology', () => {
   const edited = (change: (text: string) => string) => {
     const file = join(cluster.dir, 'edited.yaml');
     writeFileSync(file, change(readFileSync(cluster.topologyFile, 'utf8')));
@@ -211,7 +211,7 @@ describe('an edited topology that is applied', () => {
   const healing = (text: string, policy: string) => text.replace(/^healing: .*$/m, `healing: ${policy}`);
   const kept = () => readFileSync(join(cluster.stateDir, 'cluster.yaml'), 'utf8');
 
-  it('may not differ in what the CAs were made for: exit 6 names the key, and nothing is kept', async () => {
+  it('refuses a new cluster name with exit code 6, reports the key and stores nothing', async () => {
     const before = kept();
     const file = edited((text) => healing(text.replace('name: test', 'name: other'), '{ mode: watch }'));
     expectFailure(
@@ -236,7 +236,7 @@ describe('an edited topology that is applied', () => {
     expect((await cluster.coordinator(['apply', '-f', edited(() => before)])).code).toBe(0);
   });
 
-  it('is only shown in a dry run, and kept for the bootstrap where there was none yet', async () => {
+  it('only prints the change in a dry run, and otherwise stores it for the bootstrap', async () => {
     const before = kept();
     const file = edited((text) => healing(text, '{ orphan: 20m }'));
     const dry = await cluster.coordinator(['apply', '-f', file, '--dry-run']);
@@ -248,22 +248,19 @@ describe('an edited topology that is applied', () => {
   });
 });
 
-describe('what a script reads', () => {
+describe('output for scripts', () => {
   const commands = ['template', 'template --schema', 'token etcd0', 'env', 'status', 'check'] as const;
 
-  it.each(commands)(
-    'of %s in json is one document with apiVersion and kind, everything else is on stderr',
-    async (command) => {
-      const { stdout } = await cluster.coordinator([...command.split(' '), '-o', 'json']);
-      const document = JSON.parse(stdout) as Record<string, unknown>;
-      expect(document.apiVersion).toBe('etcd-agent/v1');
-      expect(document.kind).toMatch(/^[A-Z][A-Za-z]+$/);
-      expect(stdout.endsWith('}\n')).toBe(true);
-    },
-  );
+  it.each(commands)('%s -o json prints one document with apiVersion and kind', async (command) => {
+    const { stdout } = await cluster.coordinator([...command.split(' '), '-o', 'json']);
+    const document = JSON.parse(stdout) as Record<string, unknown>;
+    expect(document.apiVersion).toBe('etcd-agent/v1');
+    expect(document.kind).toMatch(/^[A-Z][A-Za-z]+$/);
+    expect(stdout.endsWith('}\n')).toBe(true);
+  });
 
   it.each(commands.filter((command) => command !== 'token etcd0'))(
-    'of %s in yaml is the same document',
+    '%s -o yaml prints the same document as -o json',
     async (command) => {
       const args = command.split(' ');
       const json = await cluster.coordinator([...args, '-o', 'json']);
@@ -272,7 +269,7 @@ describe('what a script reads', () => {
     },
   );
 
-  it('of a cluster that was not bootstrapped: members are neither removed nor replaced', async () => {
+  it('member removal and replacement fail with empty stdout before the bootstrap', async () => {
     for (const change of ['remove', 'replace'])
       expectFailure(
         await cluster.coordinator(['member', change, 'etcd0', '--yes']),
@@ -287,7 +284,7 @@ describe('what a script reads', () => {
     );
   });
 
-  it('of a failure is nothing at all', async () => {
+  it('a failed command prints nothing to stdout', async () => {
     expectFailure(
       await cluster.coordinator(['health', '-o', 'json']),
       1,
@@ -297,8 +294,8 @@ describe('what a script reads', () => {
   });
 });
 
-describe('the state that init makes', () => {
-  it('is private, every file of it', () => {
+describe('the state directory created by init', () => {
+  it('has mode 0700 on every directory and 0600 on every file', () => {
     const modes = (dir: string): string[] =>
       readdirSync(dir, { withFileTypes: true }).flatMap((entry) => {
         const path = join(dir, entry.name);
@@ -310,7 +307,7 @@ describe('the state that init makes', () => {
   });
 });
 
-describe('the CA files of the state', () => {
+describe('the CA files in the state directory', () => {
   const file = (name: string) => join(cluster.stateDir, 'ca', name);
   const before = new Map<string, string>();
   const put = (name: string, text: string) => {
@@ -328,7 +325,7 @@ describe('the CA files of the state', () => {
     expectFailure(outcome, 7, what, cause, /^ {2}where: \S+\/ca\/agent-ca\.pem$/m, /^ {2}next: {2}\S/m);
   const token = () => cluster.coordinator(['token', 'etcd0']);
 
-  it('missing', async () => {
+  it('a missing CA certificate is reported with exit code 7', async () => {
     put('agent-ca.pem', '');
     rmSync(file('agent-ca.pem'));
     expectCa(
@@ -338,12 +335,12 @@ describe('the CA files of the state', () => {
     );
   });
 
-  it('damaged', async () => {
+  it('a truncated CA certificate is reported with exit code 7', async () => {
     put('agent-ca.pem', readFileSync(file('agent-ca.pem'), 'utf8').slice(0, 200));
     expectCa(await token(), /the agent CA cannot be used: /, /cause: a file is damaged/);
   });
 
-  it('of another state', async () => {
+  it('a CA from another state directory is reported with exit code 7', async () => {
     const foreign = await createAuthority({
       subject: { CN: 'test agents', names: [] },
       key: { algo: 'ecdsa', size: 256 },
@@ -353,7 +350,7 @@ describe('the CA files of the state', () => {
     put('agent-ca.pem', foreign.certificate);
     expectCa(await token(), /the key does not match the certificate/, /cause: .*different state directories/);
     put('agent-ca-key.pem', foreign.key);
-    // Now they fit each other, and not the coordinator's own certificate.
+    // The CA certificate and key now match each other, but not the coordinator's certificate.
     expectFailure(
       await cluster.coordinator(['check']),
       7,
@@ -363,7 +360,7 @@ describe('the CA files of the state', () => {
     );
   });
 
-  it('expired', async () => {
+  it('an expired CA is reported with exit code 7', async () => {
     const env = wrongClock('+8000d');
     expectCa(
       await cluster.coordinator(['token', 'etcd0'], { env }),
@@ -372,7 +369,7 @@ describe('the CA files of the state', () => {
     );
   });
 
-  it('put back are as good as before', async () => {
+  it('commands work again after the original files are restored', async () => {
     expect((await token()).code).toBe(0);
   });
 });

@@ -1,6 +1,6 @@
 /**
- * What may be wrong with a host, each on real agents: `check` shows it on the node that has it, says what to do, and a
- * bootstrap stops before anything is started. When it is put right, the same agents become a cluster.
+ * Host problems on real agents. `check` reports each problem for the affected node with a remedy, and bootstrap stops
+ * before it starts anything. Once the problems are fixed, the same agents form a cluster.
  */
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
@@ -41,17 +41,17 @@ afterEach(async () => {
   for (const act of undo.splice(0).reverse()) await act();
 });
 
-/** Runs `check` and returns what it failed on, per node. */
+/** Runs `check` and returns the failed findings. */
 async function failures(exit = 6): Promise<Finding[]> {
   const outcome = await cluster.coordinator(['check', '-o', 'json']);
   expect(outcome.code, describeOutcome(outcome)).toBe(exit);
   const { findings } = JSON.parse(outcome.stdout) as { findings: Finding[] };
-  // Everything else is told as well, on every node.
+  // A failure does not suppress the findings for other nodes.
   expect(new Set(findings.map((finding) => finding.node))).toEqual(new Set(['etcd0', 'etcd1', 'etcd2']));
   return findings.filter(({ result }) => result === 'fail');
 }
 
-/** A bootstrap that must stop at its preflight: nothing of etcd is there afterwards. */
+/** Runs a bootstrap that must fail its preflight checks, and verifies that no etcd was started. */
 async function refusedBootstrap(): Promise<Outcome> {
   const outcome = await cluster.bootstrap();
   expect(outcome.code, describeOutcome(outcome)).toBe(6);
@@ -64,7 +64,7 @@ async function refusedBootstrap(): Promise<Outcome> {
   return outcome;
 }
 
-/** Restarts the agent with other settings or another environment, and back at the end of the test. */
+/** Restarts the agent with different settings or environment variables until the end of the test. */
 async function agentWith(settings: Record<string, string>, env: Record<string, string> = {}, who = node) {
   undo.push(async () => {
     await who.endAgent();
@@ -76,7 +76,7 @@ async function agentWith(settings: Record<string, string>, env: Record<string, s
   await who.startAgent(env);
 }
 
-/** Only `--version` is ever run of it: no released 3.5.1 is needed to see that one is refused. */
+/** Only `--version` is run, so a stub is enough to test that etcd 3.5.1 is refused. */
 function etcdThatSays(version: string): string {
   const path = join(cluster.dir, `etcd-${version}`);
   writeFileSync(path, `#!/bin/sh\necho "etcd Version: ${version}"\n`);
@@ -93,7 +93,7 @@ function listenOn(port: number): Promise<Server> {
 }
 
 describe('a host', () => {
-  it('without etcd', async () => {
+  it('without etcd fails check and bootstrap', async () => {
     await agentWith({ etcdBinary: '/nonexistent/etcd' });
     expect(await failures()).toContainEqual({
       node: 'etcd1',
@@ -107,7 +107,7 @@ describe('a host', () => {
     );
   });
 
-  it('with an etcd that does not run', async () => {
+  it('with an etcd binary that cannot run fails check', async () => {
     const broken = join(cluster.dir, 'etcd-broken');
     writeFileSync(broken, '\u007fELF not really');
     chmodSync(broken, 0o755);
@@ -117,7 +117,7 @@ describe('a host', () => {
     expect(finding!.message).toContain(broken);
   });
 
-  it('with another version than the others', async () => {
+  it('with a different etcd version from the others fails check', async () => {
     await agentWith({ etcdBinary: etcdBinaries('3.4.23').etcd });
     const found = await failures();
     expect(found.map(({ node: name, check }) => `${name} ${check}`)).toEqual([
@@ -128,14 +128,14 @@ describe('a host', () => {
     expect(found[1]!.message).toBe(`3.4.23, but etcd0 has ${usualVersion}, etcd2 has ${usualVersion}`);
   });
 
-  it('with etcd 3.5.1, which can lose consistency', async () => {
+  it('with etcd 3.5.1 fails check because that version can lose consistency', async () => {
     await agentWith({ etcdBinary: etcdThatSays('3.5.1') });
     const found = (await failures()).find(({ node: name }) => name === 'etcd1');
     expect(found).toMatchObject({ check: 'etcd-version' });
     expect(found!.message).toContain('3.5.1 can lose consistency');
   });
 
-  it('with its peer port taken by another program, which goes on undisturbed', async () => {
+  it('whose peer port is in use fails check and bootstrap, and the listener is undisturbed', async () => {
     const server = await listenOn(node.ports.peer);
     const found = await failures();
     expect(found).toContainEqual({
@@ -149,7 +149,7 @@ describe('a host', () => {
     expect(server.listening).toBe(true);
   });
 
-  it('with files in its data dir, which stay as they are', async () => {
+  it('with unrelated files in its data directory fails check and bootstrap, and the files are kept', async () => {
     mkdirSync(node.dataDir);
     undo.push(() => rmSync(node.dataDir, { recursive: true }));
     writeFileSync(join(node.dataDir, 'important.txt'), 'years of work');
@@ -163,7 +163,7 @@ describe('a host', () => {
     expect(readFileSync(join(node.dataDir, 'important.txt'), 'utf8')).toBe('years of work');
   });
 
-  it('with a clock that is two years behind, enrolled before or not yet: it is told from a stranger', async () => {
+  it('whose clock is two years behind is reported as a clock error, before and after enrolment', async () => {
     const behind = {
       node: 'etcd1',
       check: 'agent',
@@ -180,7 +180,7 @@ describe('a host', () => {
     expect(await failures(7)).toEqual([expect.objectContaining(behind)]);
   });
 
-  it('with a clock that is ten seconds ahead', async () => {
+  it('whose clock is ten seconds ahead fails check and bootstrap', async () => {
     await agentWith({}, wrongClock('+10s'));
     const [finding, ...more] = await failures();
     expect(more).toEqual([]);
@@ -195,7 +195,7 @@ describe('a host', () => {
     await refusedBootstrap();
   });
 
-  it('with a full disk under its data dir', async ({ skip }) => {
+  it('whose data disk is full fails check', async ({ skip }) => {
     const disk = mountSmall(join(node.dir, 'disk'), '8m', skip);
     undo.push(disk.unmount);
     const text = cluster.topologyText();
@@ -211,7 +211,7 @@ describe('a host', () => {
     expect(finding!.next).toContain('free up disk space');
   });
 
-  it('whose agent does not run', async () => {
+  it('whose agent is not running fails check and bootstrap with exit code 5', async () => {
     await node.endAgent();
     undo.push(() => node.startAgent());
     const [finding, ...more] = await failures(5);
@@ -225,7 +225,7 @@ describe('a host', () => {
     expect(outcome.stderr).toContain('cause: etcd-agent is not running');
   });
 
-  it('whose agent is there but answers nothing', async () => {
+  it('whose agent is hung fails bootstrap with a handshake timeout', async () => {
     node.pauseAgent();
     undo.push(() => node.resumeAgent());
     const outcome = await cluster.bootstrap();
@@ -235,15 +235,15 @@ describe('a host', () => {
     expect(outcome.stderr).toContain('the handshake timed out after 10000 ms');
   });
 
-  it('with all of these put right becomes a cluster: nothing of it was spoilt', async () => {
+  it('bootstraps successfully once all of these problems are fixed', async () => {
     const outcome = await cluster.bootstrap();
     expect(outcome.code, describeOutcome(outcome)).toBe(0);
     expect(outcome.stdout.match(/is healthy: successfully committed proposal: took = /g)).toHaveLength(3);
   });
 });
 
-describe("an agent's own disk", () => {
-  it('that is full stops a bootstrap with the file that could not be written; with room again it goes on', async ({
+describe('a full agent state disk', () => {
+  it('fails the bootstrap until space is freed, and does not block etcd after a power loss', async ({
     skip,
   }) => {
     const small = await testCluster({ nodes: 1 });
@@ -265,7 +265,7 @@ describe("an agent's own disk", () => {
     const again = await small.bootstrap();
     expect(again.code, describeOutcome(again)).toBe(0);
 
-    // Without power, and full when it is back: there is room for its lock, and its etcd has a disk of its own.
+    // The disk is full after a power loss. The agent can still take its lock, and etcd uses a separate disk.
     await powerOff(only);
     disk.fill();
     await only.startAgent();
@@ -277,9 +277,9 @@ describe("an agent's own disk", () => {
   });
 });
 
-describe('a node reached from another address than its certificate names', () => {
-  it('is found before etcd would refuse it', async () => {
-    // All of 127.0.0.0/8 is on this host; a connection from here to 127.0.0.1 comes from 127.0.0.1.
+describe('a node whose source address is not in its certificate', () => {
+  it('fails check before etcd would reject its connections', async () => {
+    // All of 127.0.0.0/8 is local, and a connection to 127.0.0.1 has the source address 127.0.0.1.
     const other = await testCluster({ nodes: 2 });
     const second = other.node('etcd1');
     const port = second.ports.agent;
@@ -303,11 +303,11 @@ describe('a node reached from another address than its certificate names', () =>
   });
 });
 
-describe('an agent told to listen on an address that its host does not have', () => {
-  it('does not start, and says which setting to correct', async () => {
+describe('an agent that cannot listen', () => {
+  it('exits and names the setting to fix if the address is not assigned to the host', async () => {
     const other = await testCluster({ nodes: 1 });
     const only = other.nodes[0]!;
-    // 192.0.2.0/24 is for documents (RFC 5737): no host has it.
+    // 192.0.2.0/24 is reserved for documentation (RFC 5737), so no host has it.
     only.configure({ listen: '192.0.2.1:2400' });
     const outcome = await only.agentCommand(['run'], { timeoutMs: 20_000 });
     expect(outcome.code, describeOutcome(outcome)).toBe(1);
@@ -316,7 +316,7 @@ describe('an agent told to listen on an address that its host does not have', ()
     expect(existsSync(only.dataDir)).toBe(false);
   });
 
-  it('nor on a port that another program has', async () => {
+  it('exits with an error if the port is in use', async () => {
     const other = await testCluster({ nodes: 1 });
     const only = other.nodes[0]!;
     await listenOn(only.ports.agent);

@@ -1,4 +1,4 @@
-/** Ctrl-C at any moment: exit code 130, a word on what to do, and the same command run again ends as it should. */
+/** Ctrl-C at any point gives exit code 130 and a hint, and rerunning the command completes it. */
 import { existsSync, mkdirSync, readdirSync, watch } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
@@ -11,7 +11,7 @@ import {
   testCluster,
 } from '../support/index.js';
 
-/** Presses Ctrl-C at the first line that matches; the outcome of a program that ended before tells so. */
+/** Sends SIGINT at the first matching line. Fails with the program's outcome if it exits before printing that line. */
 async function interruptAt(running: Running, line: RegExp, afterMs = 0): Promise<Outcome> {
   let seen = false;
   running.onLine((text) => {
@@ -47,29 +47,29 @@ describe('Ctrl-C during a bootstrap', () => {
     'Start etcd',
     'Wait until',
   ];
-  /** A run that was cut off late may have left the next one nothing to do in a stage: then the stage after it counts. */
+  /** A late interrupt may leave the next run nothing to do in a stage, so any later stage also matches. */
   const from = (stage: string) =>
     new RegExp(`^(${stages.slice(stages.indexOf(stage)).join('|')})(?!.*: done)`);
 
-  // One after the other on the same cluster: each run goes on from where the one before was cut off.
+  // The cases share one cluster. Each run resumes where the previous one was interrupted.
   it.each([
-    ['looking', 'Inspect the nodes', 0],
+    ['inspecting the nodes', 'Inspect the nodes', 0],
     ['enrolling', 'Enrol', 5],
-    ['enrolling, later', 'Enrol', 60],
-    ['checking', 'Check', 20],
-    ['certifying', 'Issue certificates', 0],
+    ['enrolling (later)', 'Enrol', 60],
+    ['running preflight checks', 'Check', 20],
+    ['issuing certificates', 'Issue certificates', 0],
     ['configuring', 'Configure', 0],
-    ['starting', 'Start etcd', 0],
-    ['waiting', 'Wait until', 0],
-  ])('while %s leaves all as it was or further on', async (_when, stage, afterMs) => {
+    ['starting etcd', 'Start etcd', 0],
+    ['waiting for healthy members', 'Wait until', 0],
+  ])('while %s exits 130 and says how to resume', async (_when, stage, afterMs) => {
     const running = cluster.startCoordinator(['bootstrap', '--yes']);
     const outcome = await interruptAt(running, from(stage), afterMs);
-    // In the last stage it may have been quicker than the fingers.
+    // The last stage may finish before the signal arrives.
     if (stage === stages.at(-1) && outcome.code === 0) return;
     expectInterrupted(outcome);
   });
 
-  it('is made good by one more run: a healthy cluster with the ids of the first record', async () => {
+  it('is completed by a rerun, which gives a healthy cluster with the originally recorded IDs', async () => {
     const before = cluster.record();
     const outcome = await cluster.bootstrap();
     expect(outcome.code, describeOutcome(outcome)).toBe(0);
@@ -84,12 +84,12 @@ describe('Ctrl-C during a bootstrap', () => {
 });
 
 describe('Ctrl-C during a check', () => {
-  it('lets go of the temporary listeners: the next check finds the ports free', async (context) => {
+  it('closes the temporary listeners, so the next check finds the ports free', async (context) => {
     const cluster = await clusterOf(context, { nodes: 2 });
     await cluster.prepare();
     const pressed = () => interruptAt(cluster.startCoordinator(['check']), /^Check \.\.\.$/, 30);
     let interrupted = await pressed();
-    // It may have been quicker than the fingers, though not again and again.
+    // The check may finish before the signal arrives, but not five times in a row.
     for (let again = 1; again <= 4 && interrupted.code === 0; again += 1) interrupted = await pressed();
     expectInterrupted(interrupted);
     const outcome = await cluster.coordinator(['check']);
@@ -97,27 +97,24 @@ describe('Ctrl-C during a check', () => {
   });
 });
 
-describe('Ctrl-C during an init', () => {
-  it.each([0, 20, 60, 150])(
-    '%d ms after it began leaves nothing that a second init cannot use',
-    async (afterMs) => {
-      const cluster = await testCluster({ nodes: 1 });
-      const outcome = await interruptAt(
-        cluster.startCoordinator(['init', '-f', cluster.topologyFile]),
-        /^Create the CAs/,
-        afterMs,
-      );
-      // It may have been quicker than the fingers.
-      if (outcome.code === 0) return;
-      expectInterrupted(outcome);
-      expect(existsSync(join(cluster.stateDir, 'cluster.yaml'))).toBe(false);
-      await cluster.must(['init', '-f', cluster.topologyFile]);
-      expect(readdirSync(join(cluster.stateDir, 'ca'))).toHaveLength(6);
-      await cluster.must(['token', 'etcd0']);
-    },
-  );
+describe('Ctrl-C during init', () => {
+  it.each([0, 20, 60, 150])('after %d ms does not prevent a second init', async (afterMs) => {
+    const cluster = await testCluster({ nodes: 1 });
+    const outcome = await interruptAt(
+      cluster.startCoordinator(['init', '-f', cluster.topologyFile]),
+      /^Create the CAs/,
+      afterMs,
+    );
+    // The command may finish before the signal arrives.
+    if (outcome.code === 0) return;
+    expectInterrupted(outcome);
+    expect(existsSync(join(cluster.stateDir, 'cluster.yaml'))).toBe(false);
+    await cluster.must(['init', '-f', cluster.topologyFile]);
+    expect(readdirSync(join(cluster.stateDir, 'ca'))).toHaveLength(6);
+    await cluster.must(['token', 'etcd0']);
+  });
 
-  it('comes too late once the state is whole: a second init would refuse it', async () => {
+  it('is ignored once the state is complete, because a second init would be refused', async () => {
     const cluster = await testCluster({ nodes: 1 });
     mkdirSync(cluster.stateDir, { mode: 0o700 });
     const running = cluster.startCoordinator(['init', '-f', cluster.topologyFile]);
@@ -131,8 +128,8 @@ describe('Ctrl-C during an init', () => {
   });
 });
 
-describe('Ctrl-C during a token', () => {
-  it('never leaves a state that the next token cannot use', async () => {
+describe('Ctrl-C during the token command', () => {
+  it('does not prevent the next token command', async () => {
     const cluster = await testCluster({ nodes: 1 });
     await cluster.must(['init', '-f', cluster.topologyFile]);
     const codes = new Set<number | null>();
@@ -140,7 +137,7 @@ describe('Ctrl-C during a token', () => {
       const running = cluster.startCoordinator(['token', 'etcd0']);
       setTimeout(() => running.kill('SIGINT'), afterMs);
       const { code, signal } = await running.ended;
-      // Before the program can see the signal, the system ends it: a shell shows 130 for that too.
+      // Before the handler is installed, SIGINT kills the process. A shell also reports that as 130.
       codes.add(signal === 'SIGINT' ? 130 : code);
     }
     for (const code of codes) expect([0, 130]).toContain(code);

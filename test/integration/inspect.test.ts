@@ -209,7 +209,7 @@ test("the runbook's layout is audited as a client and through agents, and nothin
 });
 
 test.for(etcdVersions)(
-  'etcd %s over http: another cluster, v2 keys, an alarm and a password',
+  'inspecting etcd %s over http reports a second cluster, v2 keys, an alarm and authentication',
   async (version, context) => {
     const cluster = await clusterOf(context, { version, nodes: 2 });
     const [url, otherURL] = cluster.nodes.map(({ name, etcd, dataDir, ports }) => {

@@ -1,4 +1,4 @@
-/** `status --watch` and the server of `ui` as real processes. page.test.ts has both follow a real cluster. */
+/** `status --watch` and the `ui` server as real processes. page.test.ts runs both against a cluster with faults. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync, readlinkSync, renameSync } from 'node:fs';
@@ -87,7 +87,7 @@ test('ui listens on loopback and refuses requests without its token, from other 
   expectEnd(await ui.ended, 0);
 });
 
-test('the page and a pipe follow a failed agent and a missing state directory', async () => {
+test('ui and status --watch report a failed agent and a missing state directory', async () => {
   await cluster.giveTokens();
   await cluster.startAgents();
   expectEnd(await cluster.bootstrap(), 0);
@@ -168,7 +168,7 @@ test('the page and a pipe follow a failed agent and a missing state directory', 
   expectEnd(await watch.ended, 0);
 });
 
-test('in a terminal, the frame follows the window and ends on Ctrl-C', async () => {
+test('in a terminal, status --watch adapts to the window size and exits on Ctrl-C', async () => {
   const ttyFile = join(cluster.dir, 'tty');
   const watch = `${process.execPath} ${programs.coordinator} --state ${cluster.stateDir} status --watch`;
   const command = `tty > ${ttyFile}; stty rows 20 cols 120; ${watch}; echo "exit $?"; stty -a`;

@@ -195,7 +195,7 @@ describe(`three members with etcd ${version}`, () => {
   afterAll(() => site?.close());
 
   test.runIf(reportsInUse)(
-    'defragmentation waits for the window and a pause, then takes the leader last',
+    'defragmentation waits for the window and the end of a pause, and does the leader last',
     async () => {
       await site.fragment();
       await site.apply(`${thresholds}, ${closedWindow()}`);
@@ -312,7 +312,7 @@ describe('interruptions', () => {
   });
   afterAll(() => site?.close());
 
-  test('a member that blocks is not restarted, even by a new agent; commands wait, and a crash is survived', async () => {
+  test('a member blocked in defragmentation is not restarted, commands wait, and it recovers from a crash', async () => {
     await site.fragment();
     const marker = (node: { runDir: string }) => existsSync(join(node.runDir, 'defragmenting'));
     const pids = site.cluster.etcdPids();

@@ -1,6 +1,6 @@
 /**
- * The commands of the manual's pages on backup, maintenance and recovery, typed as they stand there. Where a page says that a command
- * asks, the answer is given by flags. A page with a command that is not tried here fails the last test.
+ * Runs the commands from the manual's backup, maintenance and recovery pages verbatim. Flags answer any prompts. The
+ * last test fails if a page has a command that is not covered.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,7 +22,7 @@ const commands = new Set(
 const tried = new Set([
   // Needs a snapshot schedule: test/integration/snapshot-fetch.test.ts.
   'snapshot fetch --to /srv/backup --keep 30',
-  // Nodes that join, leave and replace each other: test/integration/grow.test.ts.
+  // Adding, removing and replacing nodes: test/integration/grow.test.ts.
   'install etcd3 --package etcd-agent_*.deb',
   'apply -f cluster.yaml --remove etcd3',
   'apply -f cluster.yaml --remove etcd2',
@@ -53,7 +53,7 @@ const yes = ['--yes'];
 const confirmed = ['--yes', '--confirm', 'test'];
 
 let world: HealingWorld;
-/** What stands for the names in the pages. */
+/** Values for the placeholders in the pages. */
 const meant: Record<string, string> = {};
 
 beforeAll(async () => {
@@ -72,7 +72,7 @@ beforeAll(async () => {
   return () => world.close();
 });
 
-/** One line of a page, with what it asks for. */
+/** Runs one command from a page. `more` holds extra arguments, such as flags that answer its prompts. */
 async function type(line: string, more: readonly string[] = [], code = 0): Promise<Outcome> {
   expect(commands, 'a line of the manual').toContain(line);
   tried.add(line);
@@ -117,7 +117,7 @@ test('backup.md: snapshots are saved and tested, and the state is exported and i
   meant.FILE = snapshot;
 });
 
-test('maintenance.md: space is freed, repairs are paused, and a member is removed and comes back', async () => {
+test('maintenance.md: space is freed, healing is paused, and a member is removed and re-added', async () => {
   await type('quota');
   await type('compact', yes);
   await type('defrag --dry-run');
@@ -139,11 +139,11 @@ test('maintenance.md: space is freed, repairs are paused, and a member is remove
   await type('token etcd1 --replace');
   await type('bootstrap', yes);
   await type('node accept-disk etcd1');
-  // As the page says: refused once a bootstrap has succeeded.
+  // The page documents that this is refused after a successful bootstrap.
   await type('bootstrap --reset', yes, 6);
 });
 
-test('recovery.md: a restore and its undoing, keys deleted, and a cluster that has lost two of three members', async () => {
+test('recovery.md: a restore is undone, keys are deleted, and a lost quorum is recovered', async () => {
   await type('status');
   await type('explain NODE');
   await type('restore FILE --dry-run');
@@ -161,6 +161,6 @@ test('recovery.md: a restore and its undoing, keys deleted, and a cluster that h
   await healthy();
 });
 
-test('every command of these pages was tried', () => {
+test('every command on these pages is covered by a test', () => {
   expect([...commands].filter((command) => !tried.has(command))).toEqual([]);
 });

@@ -1,6 +1,6 @@
 /**
- * `member remove`, `member replace` and `token --replace` over a real cluster: what a dry run leaves alone, what the guards
- * refuse, who stays out after a removal, how a node comes back, and that no acknowledged write is lost on the way.
+ * `member remove`, `member replace` and `token --replace` on a real cluster: dry runs, guards, removed nodes staying
+ * out, rejoining, and no loss of acknowledged writes.
  */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,14 +14,14 @@ import { Writer, type Written } from '../worlds/loopback/writer.js';
 let world: HealingWorld;
 let [first, second, third]: readonly TestNode[] = [];
 
-/** Longer than any time of the policy after which a node would rejoin. */
+/** Longer than every policy delay after which a node would rejoin. */
 const quietMs = 4_000;
 
 beforeAll(async () => {
   world = await HealingWorld.start({ version: usualVersion });
   [first, second, third] = world.nodes;
-  // An agent that has just begun repairs nothing yet, and says so.
-  await waitFor('the agents have watched for long enough', async () => {
+  // A newly started agent refuses repairs until its watch period has passed.
+  await waitFor('the watch period of the agents to pass', async () => {
     const ask = (node: TestNode) =>
       world.cluster.coordinator(['member', 'replace', node.name, '--dry-run', '-o', 'json']);
     return (await Promise.all(world.nodes.map(ask))).every(({ code }) => code === 0);
@@ -29,7 +29,7 @@ beforeAll(async () => {
   return () => world.close();
 });
 
-test('a dry run tells what would be done and changes nothing', async () => {
+test('a dry run prints the plan and changes nothing', async () => {
   const before = await everything();
   const removal = await told(['member', 'remove', third!.name, '--dry-run'], 0);
   expect(removal).toMatchObject({ outcome: 'planned', node: third!.name, memberId: idOf(before, third!) });
@@ -41,7 +41,7 @@ test('a dry run tells what would be done and changes nothing', async () => {
   expect(await everything()).toEqual(before);
 });
 
-test('with one host gone a second member may be neither removed nor replaced: refused', async () => {
+test('with one host down, the quorum guard refuses to remove or replace another member', async () => {
   const before = await everything();
   await powerOff(second!);
   const commands = ['remove', 'replace'].flatMap((what) => [
@@ -57,7 +57,7 @@ test('with one host gone a second member may be neither removed nor replaced: re
   expect(await everything()).toEqual(before);
 });
 
-test('a member that is replaced comes back under a new id, its former data is kept', async () => {
+test('a replaced member rejoins with a new ID, and its previous data is quarantined', async () => {
   const oldId = await world.memberId(third!);
   let replaced: Document = {};
   await world.roundWithoutOutage(
@@ -75,14 +75,14 @@ test('a member that is replaced comes back under a new id, its former data is ke
   expect(onTheHost).toMatchObject({ spec: { memberId: newId }, dataDir: { state: 'ours' } });
 });
 
-test('a member that is removed while it runs stays out, with its data, until its node is replaced', async () => {
+test('a member removed while running stays out and keeps its data until member replace', async () => {
   const oldId = await world.memberId(third!);
   const written = await whileWriting('removed/', async () => {
     let mark = newestEvent(third!);
     expect(await removal(third!)).toMatchObject({ outcome: 'removed', memberId: oldId, missed: [] });
     await world.whole(30_000, [first!, second!]);
     await saysWhy(third!, oldId, mark);
-    // One that begins anew knows it from what it was told.
+    // A restarted agent learns of the removal from its stored spec.
     mark = newestEvent(third!);
     await third!.endAgent();
     await third!.startAgent();
@@ -106,7 +106,7 @@ test('a member that is removed while it runs stays out, with its data, until its
   expect(await world.memberId(third!)).not.toBe(oldId);
 });
 
-test('a reinstalled host whose member is still in the list takes its place under a new id', async () => {
+test('a reinstalled host replaces its still-listed member and gets a new ID', async () => {
   const oldId = await world.memberId(second!);
   const { replaces } = await reinstalled(second!);
   expect(replaces).toBe(oldId);
@@ -116,7 +116,7 @@ test('a reinstalled host whose member is still in the list takes its place under
   expect(repairs).toMatchObject([{ rule: 'rejoinReplaced', oldMemberId: oldId, newMemberId }]);
 });
 
-test('a host that was removed while it was away stays out when it is back', async () => {
+test('a member removed while its host was down stays out when the host returns', async () => {
   const oldId = await world.memberId(third!);
   await powerOff(third!);
   const removed = await removal(third!);
@@ -139,7 +139,7 @@ test('apply refuses a compaction mode without a retention before any agent sees 
 
 type Document = Readonly<Record<string, unknown>>;
 
-/** What a command prints as JSON; it must end with this exit code. */
+/** Runs a command, checks its exit code and returns its JSON output. */
 async function told(args: readonly string[], code: number): Promise<Document> {
   const outcome = await world.orTold(world.cluster.coordinator([...args, '-o', 'json']));
   expect(outcome.code, `coordinator ${args.join(' ')} ${describeOutcome(outcome)}\n${world.told()}`).toBe(
@@ -152,7 +152,10 @@ function removal(node: TestNode): Promise<Document> {
   return told(['member', 'remove', node.name, '--yes'], 0);
 }
 
-/** All that a command of this file may change: what the state records, the member list, what agents were told and did. */
+/**
+ * Captures everything these commands can change: the record, the member list, and each agent's spec, repairs and
+ * quarantines.
+ */
 async function everything() {
   return {
     record: world.cluster.record(),
@@ -180,7 +183,7 @@ async function whileWriting(prefix: string, act: () => Promise<void>): Promise<W
     await waitFor('the first writes', () => writer.count > 10);
     await act();
     const { count } = writer;
-    await waitFor('writes after it', () => writer.count > count + 10);
+    await waitFor('further writes', () => writer.count > count + 10);
   } finally {
     await writer.stop();
   }
@@ -190,11 +193,15 @@ async function whileWriting(prefix: string, act: () => Promise<void>): Promise<W
 async function saysWhy(node: TestNode, formerId: string, after: number): Promise<void> {
   const why = `waiting rejoinRemoved member ${formerId} was removed intentionally`;
   await world.orTold(
-    waitFor('why it stays out', () => eventLines(node, after).some((line) => line.startsWith(why))),
+    waitFor('the event that reports the removal', () =>
+      eventLines(node, after).some((line) => line.startsWith(why)),
+    ),
   );
 }
 
-/** For longer than any waiting time: no etcd, no entry, no repair begun, and the data of its former member where it was. */
+/**
+ * Checks that, after every policy delay, the node has no etcd, member entry or repair, and still has its previous data.
+ */
 async function staysOut(node: TestNode): Promise<void> {
   const aside = quarantinesOn(node);
   const mark = newestEvent(node);
@@ -207,7 +214,7 @@ async function staysOut(node: TestNode): Promise<void> {
   expect(walsIn(node.dataDir)).not.toEqual([]);
 }
 
-/** The host loses its disk, and comes back with a new token as the same node. Returns what `token` printed. */
+/** Erases the host and re-enrols it as the same node with a new token. Returns the output of `token`. */
 async function reinstalled(node: TestNode): Promise<Document> {
   let printed: Document = {};
   await world.round(async () => {
@@ -220,12 +227,12 @@ async function reinstalled(node: TestNode): Promise<Document> {
     await node.startAgent();
     expectEnd(await world.cluster.bootstrap(), 0);
   });
-  // The place was taken; were the host lost once more, that must not be taken for the same.
+  // The replacement must be cleared, so that it does not also apply to a later loss of the host.
   expect(world.cluster.record()).toMatchObject({ unwanted: [], replaces: [] });
   return printed;
 }
 
-/** Names of the WAL files of a data dir. */
+/** Lists the WAL files in a data directory. */
 function walsIn(dataDir: string): string[] {
   const wal = [join(dataDir, 'member', 'wal'), join(dataDir, 'wal')].find((path) => existsSync(path));
   return wal === undefined ? [] : readdirSync(wal).filter((name) => name.endsWith('.wal'));

@@ -1,46 +1,49 @@
-/** What the coordinator reads off the wire to show a cluster is what the etcd3 library reads, from every etcd. */
+/** The coordinator's own gRPC reader must decode the same status data as the etcd3 library, for every etcd version. */
 import { connectAdmin, connectReader, type EtcdAdmin } from '@etcd-agent/etcd';
 import { openGrpc, openReconnectingGrpc } from '@etcd-agent/platform';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { BareEtcd, barePapers, etcdVersions, waitFor, workspace } from '../support/index.js';
 
-test.each(etcdVersions)('of etcd %s', async (version) => {
-  const dir = workspace('reader');
-  const papers = await barePapers(`${dir}/papers`);
-  const etcd = await BareEtcd.create('zürich', dir, version, papers);
-  etcd.start([{ name: etcd.name, peerURLs: [etcd.peerURL] }], 'new');
-  const { admin } = etcd;
-  await waitFor('its cluster version', () => /initial cluster version/.test(etcd.log), 60_000);
-  await admin.put('greeting', 'hello');
-  const reader = connectReader({ endpoint: etcd.clientURL, ...papers, deadlineMs: 20_000 }, openGrpc);
-  onTestFinished(() => {
-    admin.close();
-    reader.close();
-  });
-  // It never starts; where there are learners it is one, since a second voter would take the quorum away.
-  if (version !== '3.3.25') await admin.memberAdd(['http://127.0.0.2:1', 'http://127.0.0.3:1'], 'learner');
+test.each(etcdVersions)(
+  'the gRPC reader returns the same results as the etcd3 client for etcd %s',
+  async (version) => {
+    const dir = workspace('reader');
+    const papers = await barePapers(`${dir}/papers`);
+    const etcd = await BareEtcd.create('zürich', dir, version, papers);
+    etcd.start([{ name: etcd.name, peerURLs: [etcd.peerURL] }], 'new');
+    const { admin } = etcd;
+    await waitFor('the cluster version', () => /initial cluster version/.test(etcd.log), 60_000);
+    await admin.put('greeting', 'hello');
+    const reader = connectReader({ endpoint: etcd.clientURL, ...papers, deadlineMs: 20_000 }, openGrpc);
+    onTestFinished(() => {
+      admin.close();
+      reader.close();
+    });
+    // This member never starts. It is a learner, because a second voter would break quorum.
+    if (version !== '3.3.25') await admin.memberAdd(['http://127.0.0.2:1', 'http://127.0.0.3:1'], 'learner');
 
-  const all = async (of: EtcdAdmin | typeof reader) => ({
-    status: await of.status(),
-    hashes: [await of.hashKV('0'), await of.hashKV('1')],
-    members: await of.memberList({ linearizable: true }),
-    local: await of.memberList({ linearizable: false }),
-    permitted: (await of.linearizableRead()).permitted,
-  });
-  // Between two answers etcd may write something of its own: both are asked anew for each comparison.
-  await vi.waitFor(async () => expect(await all(reader)).toEqual(await all(admin)), { timeout: 30_000 });
-  const { status, members } = await all(reader);
-  expect(status).toMatchObject({ version, leader: status.memberId });
-  expect(members.map(({ role }) => role).sort()).toEqual(
-    version === '3.3.25' ? ['voter'] : ['learner', 'voter'],
-  );
+    const all = async (of: EtcdAdmin | typeof reader) => ({
+      status: await of.status(),
+      hashes: [await of.hashKV('0'), await of.hashKV('1')],
+      members: await of.memberList({ linearizable: true }),
+      local: await of.memberList({ linearizable: false }),
+      permitted: (await of.linearizableRead()).permitted,
+    });
+    // etcd may write between the two reads, so both are repeated for each comparison.
+    await vi.waitFor(async () => expect(await all(reader)).toEqual(await all(admin)), { timeout: 30_000 });
+    const { status, members } = await all(reader);
+    expect(status).toMatchObject({ version, leader: status.memberId });
+    expect(members.map(({ role }) => role).sort()).toEqual(
+      version === '3.3.25' ? ['voter'] : ['learner', 'voter'],
+    );
 
-  const agent = connectAdmin(
-    { endpoint: etcd.clientURL, ...papers, deadlineMs: 20_000 },
-    openReconnectingGrpc,
-  );
-  onTestFinished(() => agent.close());
-  expect([await agent.alarms(), await agent.delete('greeting')]).toEqual([[], { deleted: 1 }]);
-  agent.close();
-  await expect(agent.put('greeting', 'again')).rejects.toMatchObject({ kind: 'unreachable' });
-});
+    const agent = connectAdmin(
+      { endpoint: etcd.clientURL, ...papers, deadlineMs: 20_000 },
+      openReconnectingGrpc,
+    );
+    onTestFinished(() => agent.close());
+    expect([await agent.alarms(), await agent.delete('greeting')]).toEqual([[], { deleted: 1 }]);
+    agent.close();
+    await expect(agent.put('greeting', 'again')).rejects.toMatchObject({ kind: 'unreachable' });
+  },
+);

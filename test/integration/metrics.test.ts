@@ -1,4 +1,4 @@
-/** Real agents serve metrics to a monitor certificate, which opens nothing else and can be revoked and rotated. */
+/** Real agents serve metrics to a monitor certificate, which grants no other access and can be revoked and rotated. */
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statfsSync } from 'node:fs';
 import { Agent, get } from 'node:https';
 import { totalmem } from 'node:os';
@@ -121,7 +121,7 @@ test("a monitor certificate reads the agent's and etcd's metrics", async () => {
   expect(relayed.text).toMatch(/^etcd_server_has_leader 1$/m);
 });
 
-test('a monitor certificate opens nothing else, and no other certificate opens the metrics', async () => {
+test('a monitor certificate grants no other access, and no other certificate can read the metrics', async () => {
   const [node, other] = cluster.nodes as [TestNode, TestNode];
   await expect(dialRaw(node.ports.agent, linkPaths.link, subprotocols.link, monitor)).rejects.toMatchObject({
     status: 403,
@@ -295,7 +295,7 @@ for (const authorities of [[], ['agent']])
     });
   });
 
-test('rotating a stolen agent CA cuts off its monitor certificates, also on open connections', async () => {
+test('rotating a stolen agent CA invalidates its monitor certificates, even on open connections', async () => {
   const [node] = cluster.nodes as [TestNode];
   const [previous, connection] = [monitor, keptConnection()];
   expect((await scrape(node, previous, '/metrics', connection)).status).toBe(200);

@@ -1,6 +1,6 @@
 /**
- * Whether the simulated etcd has the rules of the real one: the same steps on both must show the same. First steps that
- * were chosen because a repair stands on them, then some that nobody chose.
+ * Checks that the simulated etcd follows the rules of the real one: the same steps must give the same results on both.
+ * One test uses fixed steps that repairs depend on, and the other uses random steps.
  */
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -20,19 +20,19 @@ import { ModelCluster } from '../worlds/simulated/etcd-cluster.js';
 const first = ['n0', 'n1', 'n2'];
 const spares = ['s0', 's1'];
 
-/** Longer than etcd demands of a connection before it counts. */
+/** Longer than etcd requires a peer to be connected before it counts as active. */
 const settledMs = 6_500;
 
-/** By when every member that runs has applied what one of them has. */
+/** Time for every running member to apply a committed entry. */
 const appliedMs = 500;
 
-/** By when there is a leader again, should it have been the leader that was killed. */
+/** Time to elect a new leader if the leader was killed. */
 const electionMs = 3_500;
 
-/** By when a member that was removed has ended, in milliseconds. */
+/** Time for a removed member to exit. */
 const removalMs = 2_500;
 
-/** The situations of a repair. `role`: what this version adds. */
+/** Steps that occur in repairs. `role` is the role with which this etcd version adds members. */
 function chosenSteps(role: 'learner' | 'voter'): Step[] {
   const through = 'n0';
   return [
@@ -50,7 +50,7 @@ function chosenSteps(role: 'learner' | 'voter'): Step[] {
     { kind: 'start', node: 's0' },
     { kind: 'promote', through: 'n1', node: 's0' },
     { kind: 'promote', through, node: 's1' },
-    // Until s0 knows itself that it is no learner any more.
+    // Wait until s0 has applied its own promotion.
     { kind: 'wait', ms: appliedMs },
     { kind: 'list', through: 's0' },
     { kind: 'wipe', node: 's0' },
@@ -82,7 +82,7 @@ function chosenSteps(role: 'learner' | 'voter'): Step[] {
   ];
 }
 
-/** Steps that nobody chose. What they show in the model decides how they go on, so that most of them can be carried out. */
+/** Generates random steps. Each choice depends on the model's earlier results, so that most steps are feasible. */
 async function randomSteps(version: EtcdVersion, seed: string, count: number): Promise<[Step, string][]> {
   const chance = new SimChance(seed);
   const runner = new StepRunner(simulated(version, seed));
@@ -96,8 +96,8 @@ async function randomSteps(version: EtcdVersion, seed: string, count: number): P
   };
   await runner.bootstrap(first);
   for (let waits = 0; shown.length < count; ) {
-    // Often the one that has run for longest, which is most likely to be a member; nothing is done to who is asked, so that
-    // there is somebody to ask the next time.
+    // Favor the longest-running node, which is the most likely to be a member. A step never targets the node that
+    // receives the request, so one always remains for the next step.
     const asked = [...running];
     const through = chance.happens(0.3) ? asked[0]! : chance.pick(asked);
     const node = chance.pick(nodes.filter((each) => each !== through));
@@ -112,7 +112,7 @@ async function randomSteps(version: EtcdVersion, seed: string, count: number): P
         await run({ kind: 'wait', ms: appliedMs });
     } else if (draw === 4) {
       if ((await run({ kind: 'remove', through, node })) !== 'ok') continue;
-      // By when one that runs has learnt it, and there is another leader should it have been that.
+      // Wait until a running member has learned of its removal and, if it was the leader, a new one is elected.
       await run({ kind: 'wait', ms: electionMs });
       await run({ kind: 'kill', node });
       running.delete(node);
@@ -136,12 +136,12 @@ async function randomSteps(version: EtcdVersion, seed: string, count: number): P
 describe.concurrent.each(etcdVersions)('etcd %s and its model', (version) => {
   const role = version === '3.3.25' ? 'voter' : 'learner';
 
-  test('show the same in the situations of a repair', async () => {
+  test('give the same results for the steps of a repair', async () => {
     const steps = chosenSteps(role);
     await compare(version, 'chosen', await inModel(version, steps));
   }, 120_000);
 
-  test('show the same whatever is done to the membership', async () => {
+  test('give the same results for random membership changes', async () => {
     const seed = process.env.ETCD_AGENT_TEST_SEED ?? `${version} 1`;
     await compare(version, seed, await randomSteps(version, seed, 30));
   }, 120_000);
@@ -155,7 +155,7 @@ async function inModel(version: EtcdVersion, steps: readonly Step[]): Promise<[S
   return shown;
 }
 
-/** Carries the steps out on real etcd. An error tells everything that was shown, here and there. */
+/** Runs the steps on real etcd. A failure lists every result, with the model's result wherever it differs. */
 async function compare(
   version: EtcdVersion,
   name: string,

@@ -1,4 +1,6 @@
-/** Nodes of a running cluster get other addresses, names and ports by its topology, while clients write. */
+/**
+ * Changing the addresses, DNS names and ports of a running cluster's nodes through the topology, while clients write.
+ */
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
@@ -13,7 +15,7 @@ beforeAll(async () => {
   return () => world.close();
 });
 
-/** The topology in force with these nodes elsewhere; their etcds go on serving clients at 127.0.0.1. */
+/** Returns the current topology with new addresses for these nodes. Their members keep serving clients on 127.0.0.1. */
 async function topologyWith(places: ReadonlyMap<TestNode, string>): Promise<string> {
   const { stdout } = await world.cluster.must(['topology']);
   return [...places].reduce(
@@ -26,7 +28,7 @@ async function topologyWith(places: ReadonlyMap<TestNode, string>): Promise<stri
   );
 }
 
-/** Its host has both addresses. */
+/** Simulates a host that has both the old and the new address. */
 async function listenEverywhere(node: TestNode): Promise<void> {
   await node.endAgent();
   node.configure({ listen: `"0.0.0.0:${node.ports.agent}"` });
@@ -39,7 +41,7 @@ async function apply(text: string, ...more: string[]) {
   return cluster.coordinator(['apply', '-f', cluster.topologyFile, ...more], { timeoutMs: 300_000 });
 }
 
-test('a place that another node has, or where no agent is, is refused, and nothing has changed', async () => {
+test("moving to another node's port or to an address without an agent is refused and changes nothing", async () => {
   const [first, second] = world.nodes as [TestNode, TestNode];
   const before = await topologyWith(new Map());
   const swapped = await apply(
@@ -57,7 +59,7 @@ test('a place that another node has, or where no agent is, is refused, and nothi
   expect(await topologyWith(new Map())).toBe(before);
 });
 
-test('another name goes into the certificate, and no member restarts', async () => {
+test('a new DNS name is added to the certificate without restarting any member', async () => {
   const [first] = world.nodes as [TestNode];
   const pids = world.nodes.map((node) => node.etcdPid());
   const text = await topologyWith(new Map());
@@ -68,7 +70,7 @@ test('another name goes into the certificate, and no member restarts', async () 
   expect(world.nodes.map((node) => node.etcdPid())).toEqual(pids);
 });
 
-test('three nodes get other addresses, one after the other, also when the command is killed meanwhile', async () => {
+test('three nodes move to new addresses one at a time, even if apply is killed twice', async () => {
   const { cluster, nodes } = world;
   const places = new Map(nodes.map((node, at) => [node, `127.0.0.${11 + at}`]));
   const copy = join(cluster.dir, 'copy');
@@ -96,12 +98,12 @@ test('three nodes get other addresses, one after the other, also when the comman
     await cut.ended;
     // The agent may have received the restart request already.
     await waitFor('healthy members', async () => (await cluster.coordinator(['health'])).code === 0, 60_000);
-    // A command that tells the agents something else leaves each node where it goes.
+    // An unrelated command must not change the specs while a move is in progress.
     const { generation } = told();
     expect(told()).toHaveProperty('moving');
     await cluster.must(['restart', 'etcd0', '--yes']);
     expect(told().generation).toBe(generation);
-    // It knows the nodes where they were: an operator on another host, say.
+    // This copy still has the old addresses, as an operator on another host might.
     const old = await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes'], { stateDir: copy });
     expect(old.code, describeOutcome(old)).toBe(6);
     expect(old.stderr).toContain('state directory is stale');

@@ -1,4 +1,4 @@
-/** The main job on the newest etcd. */
+/** The bootstrap tests on the newest etcd. */
 import { etcdVersions } from '../support/index.js';
 import { tellMainJob } from '../worlds/loopback/main-job-rows.js';
 

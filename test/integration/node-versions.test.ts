@@ -20,7 +20,7 @@ test.each([oldest, '26.15.1'])(
   'Node.js %s bootstraps a cluster and repairs a wiped member',
   async (version) => {
     const home = workspace('node');
-    // A deprecation is the advance notice of the next such failure, so it fails the test too.
+    // A deprecation warning predicts a failure on a later Node.js, so it also fails the test.
     const env = { ETCD_BIN: etcdBinaries(usualVersion).etcd, HOME: home, TMPDIR: home };
     const args = ['--throw-deprecation', programs.coordinator, '-o', 'json', 'playground', 'demo'];
     const outcome = await runProgram(await nodeRelease(version), args, { env });

@@ -64,7 +64,7 @@ withAgentsOf('15b0a96f', () => {
     expect(stdout + stderr).toContain('its agent is too old');
   });
 
-  test('older and current agents end a NOSPACE alarm together', async () => {
+  test('older and current agents clear a NOSPACE alarm together', async () => {
     const withQuota = (text: string) => text.replace('etcd: {', 'etcd: { quotaBackendBytes: 48MiB,');
     expectEnd(await apply((text) => `${withQuota(text)}maintenance: { emergencyRetention: 1 }\n`), 0);
     await cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'test']);

@@ -1,4 +1,6 @@
-/** A cluster whose certificates are of a company's CA: with its key, with a program that signs, and with people who do. */
+/**
+ * Certificates issued by a company CA: with its private key, through a signer program, or by manually signed requests.
+ */
 import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createAuthority, crossCertify, readCertificate, splitCertificates } from '@etcd-agent/pki';
@@ -13,14 +15,14 @@ import {
   workspace,
 } from '../support/index.js';
 
-/** The files of a company: a root, and a CA below it that signs. */
+/** A company's PKI files: a root and an intermediate signing CA. */
 interface Company {
   readonly dir: string;
   readonly root: string;
-  /** Both certificates, the one that signs first. */
+  /** Both certificates, with the signing CA first. */
   readonly chain: string;
   readonly key: string;
-  /** Signs a request that it reads, as openssl does, with the names in it. */
+  /** A script that signs the CSR on its stdin with openssl and copies the requested SANs. */
   readonly sign: string;
 }
 
@@ -78,7 +80,7 @@ const pki = (how: string, more = '') =>
 const cluster = (context: TestContext, how: string, more = '') =>
   clusterOf(context, { version: rotatingEtcd('3.5.30'), pki: pki(how, more) });
 
-/** A client that knows only the company's root, as its other programs do. */
+/** Connects as a client that trusts only the company root, like the company's other applications. */
 async function isTaken({ nodes, binaries, stateDir }: TestCluster, files: string): Promise<boolean> {
   const root = join(company.dir, 'root.pem');
   writeFileSync(root, company.root);
@@ -99,14 +101,14 @@ async function client(made: TestCluster, name: string): Promise<string> {
 
 const serverOf = ({ nodes }: TestCluster) => readFileSync(join(nodes[0]!.confDir, 'etcd.pem'), 'utf8');
 
-test('the CA below a company root signs, and clients that know the root alone come in, until they are revoked', async (context) => {
+test('an intermediate CA issues the certificates, and clients that trust the root connect until revoked', async (context) => {
   const made = await cluster(context, `key: ${company.key}`);
   await made.prepare();
   expectEnd(await made.bootstrap(), 0);
   expect(readCertificate(serverOf(made)).issuerCN).toBe('Company Servers');
   const app = await client(made, 'app');
   expect(await isTaken(made, app)).toBe(true);
-  // The company has another CA below the same root: nobody restarts for it.
+  // Switching to another intermediate under the same root needs no restart.
   const pids = made.etcdPids();
   const { stdout } = await made.must(['topology']);
   made.writeTopology(stdout.replace('chain.pem', 'chain-2.pem').replace('issuing-key', 'issuing-2-key'));
@@ -119,7 +121,7 @@ test('the CA below a company root signs, and clients that know the root alone co
   expectEnd(await made.coordinator(['certs', 'revoke', 'app', '--yes']), 0);
   expect(await isTaken(made, app)).toBe(false);
   expectEnd(await made.coordinator(['status']), 0);
-  // Members have a CA of their own; it can be exchanged, and the company's cannot.
+  // The separate peer CA can be rotated, but the company's CA cannot.
   const refused = await made.coordinator(['certs', 'rotate-ca', 'etcd', '--yes']);
   expect(refused.code, describeOutcome(refused)).toBe(6);
   const rotated = await made.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 120_000 });
@@ -127,7 +129,7 @@ test('the CA below a company root signs, and clients that know the root alone co
   expect(rotated.stdout).toContain('rotated the CAs: peer, agent');
 });
 
-test('a program signs every certificate, and nothing that it answers is taken unseen', async (context) => {
+test('a signer program signs every certificate, and invalid output from it is rejected', async (context) => {
   const signer = join(workspace('signer'), 'sign');
   const write = (script: string) => writeFileSync(signer, script, { mode: 0o755 });
   const made = await cluster(context, `signer: [${signer}]`);
@@ -152,7 +154,7 @@ test('a program signs every certificate, and nothing that it answers is taken un
   expectEnd(await made.coordinator(['certs', 'renew']), 0);
   expect(serverOf(made)).not.toBe(before);
   expectEnd(await made.coordinator(['status']), 0);
-  // Another program signs from now on, and the root that members trust is the same.
+  // Switch to another signer. The members still trust the same root.
   const { stdout } = await made.must(['topology']);
   made.writeTopology(stdout.replace(signer, company.sign));
   expectEnd(await made.coordinator(['apply', '-f', made.topologyFile]), 0);
@@ -163,7 +165,7 @@ test('a program signs every certificate, and nothing that it answers is taken un
     expect(signed).toContain(name);
 });
 
-test('people sign requests in a directory, and the same command goes on', async (context) => {
+test('bootstrap writes CSRs to a directory and resumes after they are manually signed', async (context) => {
   const requests = join(workspace('requests'), 'etcd');
   const made = await cluster(context, `requests: ${requests}`);
   await made.prepare();
@@ -184,7 +186,7 @@ test('people sign requests in a directory, and the same command goes on', async 
   await signAll();
   expectEnd(await made.coordinator(['certs', 'client', 'app', '--out', app]), 0);
   expect(await isTaken(made, app)).toBe(true);
-  // A node gets another name: that is another request for the same key.
+  // A new DNS name requires a new CSR for the same key.
   const { stdout } = await made.must(['topology']);
   made.writeTopology(stdout.replace('name: etcd0,', 'name: etcd0, dns: [db0.example.org],'));
   const named = await made.coordinator(['apply', '-f', made.topologyFile, '--yes']);
@@ -194,7 +196,7 @@ test('people sign requests in a directory, and the same command goes on', async 
   expect(readCertificate(serverOf(made)).dns).toContain('db0.example.org');
 });
 
-test('a running cluster changes over to the CA of a company, and its clients go on', async (context) => {
+test('a running cluster rotates to a company CA and back, and its clients keep working', async (context) => {
   const made = await clusterOf(context, { version: rotatingEtcd('3.5.30') });
   await made.prepare();
   expectEnd(await made.bootstrap(), 0);
@@ -223,7 +225,7 @@ test('a running cluster changes over to the CA of a company, and its clients go 
   expect(await isTaken(made, app)).toBe(true);
   expectEnd(await made.coordinator(['status']), 0);
 
-  // And back to one that is made, while programs know the company's root alone.
+  // Rotate back to a generated CA, while clients trust only the company root.
   made.writeTopology(stdout);
   expectEnd(await made.coordinator(['apply', '-f', made.topologyFile]), 0);
   expectEnd(await made.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 120_000 }), 0);
@@ -231,7 +233,7 @@ test('a running cluster changes over to the CA of a company, and its clients go 
   expect(await isTaken(made, app)).toBe(true);
 });
 
-test('a chain that lacks its root, and a key of another CA, are refused before anything is made', async (context) => {
+test('init refuses a chain without its root, a chain in the wrong order and a mismatched key', async (context) => {
   const made = await cluster(context, `key: ${company.key}`);
   const init = () => made.coordinator(['init', '-f', made.topologyFile]);
   const text = readFileSync(made.topologyFile, 'utf8');

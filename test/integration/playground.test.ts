@@ -1,4 +1,4 @@
-/** A whole cluster on this machine with one command, and nothing of it left after another. */
+/** One command starts a complete local cluster, and another removes all of it. */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -28,7 +28,7 @@ beforeAll(() => {
 });
 
 function coordinator(...args: string[]): Promise<Outcome> {
-  // A home and a temporary directory of its own: what it writes anywhere else would show there.
+  // A private home and temporary directory reveal any writes outside the playground directory.
   return runProgram(programs.coordinator, args, { env: environment() });
 }
 
@@ -44,7 +44,7 @@ async function ctl(...args: string[]): Promise<Outcome> {
 }
 
 describe('playground', () => {
-  test('up --detach returns with a healthy cluster, all of it under its directory', async () => {
+  test('up --detach starts a healthy cluster and writes only to its own directory', async () => {
     const outcome = await coordinator('playground', 'up', '--detach', '--dir', dir);
     expectEnd(outcome, 0, 'playground down --dir');
     expect(outcome.stdout.match(/is healthy/g)).toHaveLength(3);
@@ -54,13 +54,13 @@ describe('playground', () => {
     expect(processesOf(dir)).toHaveLength(6);
   });
 
-  test('up again on a running one changes no process', async () => {
+  test('up on a running playground restarts no process', async () => {
     const before = pids();
     expectEnd(await coordinator('playground', 'up', '--detach', '--dir', dir), 0);
     expect(pids()).toEqual(before);
   });
 
-  test('status shows it, as every other command does with --state', async () => {
+  test('status reports the playground, and other commands reach it with --state', async () => {
     const outcome = await coordinator('playground', 'status', '--dir', dir, '-o', 'json');
     expectEnd(outcome, 0);
     expect(JSON.parse(outcome.stdout)).toMatchObject({
@@ -79,12 +79,12 @@ describe('playground', () => {
     expectEnd(await coordinator('--state', join(dir, 'coordinator'), ...words), 6, 'etcdBinary');
   });
 
-  test('down --keep stops every process; up goes on with the same data', async () => {
+  test('down --keep stops every process, and up resumes with the same data', async () => {
     expectEnd(await coordinator('playground', 'down', '--keep', '--dir', dir), 0);
     expect(processesOf(dir)).toEqual([]);
     const stopped = await coordinator('playground', 'status', '--dir', dir);
     expectEnd(stopped, 5, 'agents not running: etcd0, etcd1, etcd2');
-    // Meanwhile a member loses its data, and nobody says any more which etcd it was.
+    // While it is stopped, a member loses its data. The next up is not given the etcd path.
     rmSync(join(dir, 'etcd1', 'data'), { recursive: true });
     const { ETCD_BIN: _, ...env } = environment();
     const words = ['playground', 'up', '--detach', '--dir', dir];
@@ -100,7 +100,7 @@ describe('playground', () => {
     expectEnd(await coordinator('playground', 'down', '--dir', dir), 1, 'there is no playground');
   });
 
-  test('a directory that is no playground is refused by up and by down, and left as it is', async () => {
+  test('up, down and status refuse a directory that is not a playground, and leave it unchanged', async () => {
     const other = join(home, 'documents');
     mkdirSync(other);
     writeFileSync(join(other, 'thesis.txt'), 'years of work');
@@ -108,7 +108,7 @@ describe('playground', () => {
     for (const command of ['up', 'down', 'status']) {
       expectEnd(await coordinator('playground', command, '--dir', other), 6, 'is not a playground');
     }
-    // A mark that somebody else wrote is no mark.
+    // A marker file that the playground did not write is not accepted.
     writeFileSync(join(other, 'playground.json'), '{}');
     expectEnd(await coordinator('playground', 'down', '--dir', other), 6, 'is not a playground');
     expect(readFileSync(join(other, 'thesis.txt'), 'utf8')).toBe('years of work');
@@ -117,7 +117,7 @@ describe('playground', () => {
     );
   });
 
-  /** `playground up` with Ctrl-C at the first line that begins so. */
+  /** Runs `playground up` and sends SIGINT at the first line that starts with `line`. */
   async function upUntil(line: string, ...args: string[]): Promise<Outcome> {
     const all = ['playground', 'up', '--nodes', '1', '--dir', dir, ...args];
     const running = startProgram(programs.coordinator, all, { env: environment() });
@@ -130,7 +130,7 @@ describe('playground', () => {
     return running.ended;
   }
 
-  test('in the foreground it serves until Ctrl-C, then everything is gone; json is one document', async () => {
+  test('foreground up prints one JSON document, serves until Ctrl-C and then removes everything', async () => {
     const outcome = await upUntil('Press Ctrl-C to stop and remove', '-o', 'json');
     expectEnd(outcome, 0, 'Stopped 1 nodes and removed');
     expect(JSON.parse(outcome.stdout)).toMatchObject({ kind: 'Playground' });
@@ -138,7 +138,7 @@ describe('playground', () => {
     expect(existsSync(dir)).toBe(false);
   });
 
-  test('in the foreground it ends when it is stopped elsewhere, and leaves what comes after it alone', async () => {
+  test('foreground up, once stopped by another command, exits without touching a newer playground', async () => {
     const all = ['playground', 'up', '--nodes', '1', '--dir', dir];
     const running = startProgram(programs.coordinator, all, { env: environment() });
     await new Promise<void>((resolve) => {
@@ -155,10 +155,10 @@ describe('playground', () => {
   });
 
   test.each(['Wait until all members', 'Create the CAs', 'Start 1 agents'])(
-    'interrupted at "%s" in the foreground it ends with 130 and leaves nothing',
+    'foreground up interrupted at "%s" exits 130 and leaves nothing behind',
     async (phase) => {
       let outcome = await upUntil(phase);
-      // It may have come to serve, where Ctrl-C ends it as it should; though not again and again.
+      // Startup may finish before the signal arrives, which gives exit code 0, but not five times in a row.
       for (let again = 1; again <= 4 && outcome.code === 0; again += 1) outcome = await upUntil(phase);
       expectEnd(outcome, 130, 'everything was stopped and removed');
       expect(processesOf(dir)).toEqual([]);
@@ -166,7 +166,7 @@ describe('playground', () => {
     },
   );
 
-  test('interrupted with --detach it stops what it started and keeps the directory', async () => {
+  test('an interrupted up --detach stops its processes and keeps the directory', async () => {
     expectEnd(await upUntil('Start 1 agents', '--detach'), 130, `kept ${dir}`, `playground up --dir ${dir}`);
     expect(processesOf(dir)).toEqual([]);
     expect(existsSync(dir)).toBe(true);
@@ -174,7 +174,7 @@ describe('playground', () => {
     expect(existsSync(dir)).toBe(false);
   });
 
-  test('one that was there before is stopped by Ctrl-C and keeps its data', async () => {
+  test('Ctrl-C stops a pre-existing playground and keeps its data', async () => {
     expectEnd(await coordinator('playground', 'up', '--nodes', '1', '--detach', '--dir', dir), 0);
     expect((await ctl('put', 'kept', 'again')).code).toBe(0);
     expectEnd(await coordinator('playground', 'down', '--keep', '--dir', dir), 0);
@@ -186,7 +186,7 @@ describe('playground', () => {
     expectEnd(await coordinator('playground', 'down', '--dir', dir), 0);
   });
 
-  test('an etcd that is not there is a usage error that says how to name one', async () => {
+  test('a missing etcd binary is a usage error that suggests --etcd', async () => {
     const outcome = await coordinator('playground', 'up', '--etcd', join(home, 'no-etcd'), '--dir', dir);
     expectEnd(outcome, 2, 'no-etcd', '--etcd PATH');
     expect(existsSync(dir)).toBe(false);
@@ -226,13 +226,13 @@ describe('playground break', () => {
   test.each([
     [[], 'no fault specified'],
     [['--kill', '--wipe'], 'one fault at a time'],
-  ])('with the faults %j it is a usage error, and nothing is broken', async (faults, words) => {
+  ])('the fault options %j are a usage error, and no fault is injected', async (faults, words) => {
     const before = pids();
     expectEnd(await breakIt('etcd1', ...faults), 2, words);
     expect(pids()).toEqual(before);
   });
 
-  test('a node that is not of this playground, and a directory that is none, are refused', async () => {
+  test('an unknown node and a missing playground directory are refused', async () => {
     expectEnd(await breakIt('etcd7', '--kill'), 2, 'etcd0, etcd1, etcd2');
     const nowhere = join(home, 'nowhere');
     expectEnd(
@@ -242,7 +242,7 @@ describe('playground break', () => {
     );
   });
 
-  test('--kill: another process runs in its place, with the same member', async () => {
+  test('--kill: etcd is restarted as the same member', async () => {
     const before = pidOf('etcd1');
     const outcome = await breakIt('etcd1', '--kill', '-o', 'json');
     expectEnd(outcome, 0, 'killed etcd', 'is a healthy voter');
@@ -251,8 +251,8 @@ describe('playground break', () => {
     expect(pidOf('etcd1')).not.toBe(before);
   });
 
-  // The commands of README.md, the demo and the next but one wipe a member too.
-  test('--wipe of the leader: it comes back as a new member, and its steps are told', async () => {
+  // The README commands, the demo and the Ctrl-C test below also wipe a member.
+  test('--wipe: the leader rejoins as a new member, and the repair steps are reported', async () => {
     const outcome = await breakIt('leader', '--wipe', '-o', 'json');
     expectEnd(outcome, 0, 'removed the old member', 'promoted to voter');
     const told = JSON.parse(outcome.stdout);
@@ -261,14 +261,14 @@ describe('playground break', () => {
     expect(told.story.length).toBeGreaterThan(4);
   });
 
-  test('--corrupt: etcd refuses its log, and the member is replaced', async () => {
+  test('--corrupt: etcd rejects its WAL, and the member is replaced', async () => {
     const outcome = await breakIt('follower', '--corrupt', '-o', 'json');
     expectEnd(outcome, 0, 'corruption error (walCrc)');
     const { memberBefore, memberAfter } = JSON.parse(outcome.stdout);
     expect(memberAfter).not.toBe(memberBefore);
   });
 
-  test('--remove through another member: it rejoins by itself', async () => {
+  test('--remove: a member removed through a peer rejoins automatically', async () => {
     const outcome = await breakIt('etcd2', '--remove', '-o', 'json');
     expectEnd(outcome, 0, 'was removed manually');
     const { memberBefore, memberAfter } = JSON.parse(outcome.stdout);
@@ -282,7 +282,7 @@ describe('playground break', () => {
     expectEnd(outcome, 0, `kill -CONT ${before}`, 'restarts etcd after 5s', 'events --node etcd0');
     expect(outcome.stdout).toContain('SIGSTOP');
     process.kill(before!, 'SIGCONT');
-    // Later than this its agent may have restarted it, as it says.
+    // After this time the agent may have restarted etcd, as the message says.
     const inTime = performance.now() - beganMs < 5_000;
     await waitFor(
       'a healthy playground',
@@ -292,7 +292,7 @@ describe('playground break', () => {
     if (inTime) expect(pidOf('etcd0')).toBe(before);
   });
 
-  test('Ctrl-C ends the watching, not the repair', async () => {
+  test('Ctrl-C stops watching, and the repair continues', async () => {
     const running = startProgram(
       programs.coordinator,
       ['playground', 'break', 'follower', '--wipe', '--dir', dir],
@@ -315,7 +315,7 @@ describe('demo', () => {
     expect(processesOf(home)).toEqual([]);
   });
 
-  test('loses a member under load, heals it, finds every acknowledged write, ends with 0 and leaves nothing', async () => {
+  test('repairs a wiped member under load, keeps every acknowledged write, exits 0 and cleans up', async () => {
     const outcome = await coordinator('-o', 'json', 'playground', 'demo');
     expectEnd(
       outcome,
@@ -337,11 +337,11 @@ describe('demo', () => {
     expect(processesOf(join(home, 'tmp'))).toEqual([]);
   });
 
-  test('with fewer than three members there is nothing that could heal', async () => {
+  test('refuses to run with fewer than three nodes', async () => {
     expectEnd(await coordinator('playground', 'demo', '--nodes', '2'), 2, 'at least 3 nodes');
   });
 
-  test('interrupted while a member is being repaired it ends with 130 and leaves nothing', async () => {
+  test('exits 130 and cleans up if interrupted during the repair', async () => {
     const running = startProgram(programs.coordinator, ['playground', 'demo'], { env: environment() });
     running.onLine((line) => {
       if (line.includes('replacing the member')) running.kill('SIGINT');
@@ -351,8 +351,8 @@ describe('demo', () => {
     expect(processesOf(home)).toEqual([]);
   });
 
-  // The other phases are those of `playground up`.
-  test('interrupted while it starts its etcds it ends with 130 and leaves nothing', async () => {
+  // The `playground up` tests cover the other phases.
+  test('exits 130 and cleans up if interrupted while etcd starts', async () => {
     const running = startProgram(programs.coordinator, ['playground', 'demo'], { env: environment() });
     running.onLine((line) => {
       if (line.startsWith('Wait until all members') && line.endsWith(' ...')) running.kill('SIGINT');
@@ -363,14 +363,14 @@ describe('demo', () => {
   });
 });
 
-test('the commands of README.md, pasted into a new shell in a checkout, work as they stand there', async () => {
+test('the README playground commands work verbatim in a new shell in a checkout', async () => {
   const readme = readFileSync(join(root, 'README.md'), 'utf8');
   const block = [...readme.matchAll(/^```\n([\s\S]*?)^```$/gm)].find(([, text]) =>
     text!.includes('playground up'),
   )![1]!;
   expect(block).toContain('/tmp/playground');
   const words = `cd '${root}'\n${block.replaceAll('/tmp/playground', join(home, 'pasted'))}`;
-  // A shell that knows node, and neither etcdctl nor this checkout.
+  // The PATH includes node, but neither etcdctl nor this checkout.
   const env = { COORDINATOR_CHECKOUT: root, HOME: home, PATH: `${dirname(process.execPath)}:/usr/bin:/bin` };
   const outcome = await runProgram('/bin/bash', ['-ec', words], { env });
   expectEnd(outcome, 0, 'is a healthy voter', `next: eval "$(${root}/node_modules/.bin/coordinator --state`);

@@ -1,4 +1,4 @@
-/** `coordinator apply` after the hosts have lost their addresses, and the cluster its quorum. */
+/** `coordinator apply` after all hosts have changed addresses and the cluster has lost quorum. */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';

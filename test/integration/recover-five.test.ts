@@ -1,4 +1,4 @@
-/** Three of five wiped. */
+/** Quorum recovery after three of five members are wiped. */
 import { describe } from 'vitest';
 import { rotatingEtcd } from '../support/index.js';
 import { tellRecoverRows } from '../worlds/loopback/recover-rows.js';

@@ -1,4 +1,7 @@
-/** Two of three lost: wiped, killed, or one of them away. Booted hosts have 3.4.23. */
+/**
+ * Quorum recovery after two of three members are lost: wiped, killed, or with one host unreachable. The host tests
+ * cover 3.4.23.
+ */
 import { rotatingEtcd } from '../support/index.js';
 import { tellRecoverRows } from '../worlds/loopback/recover-rows.js';
 

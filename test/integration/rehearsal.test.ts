@@ -1,4 +1,4 @@
-/** Settings are tried on a throwaway etcd and against the real host before any member gets them. */
+/** Settings are tested on a temporary etcd and against the real host before any member receives them. */
 import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -61,7 +61,7 @@ describe('bootstrap', () => {
   });
 
   test.each(['3.3.25', '3.4.23', '3.5.37', '3.7.5'] as const)(
-    'rehearses good settings on etcd %s',
+    'rehearses valid settings on etcd %s',
     async (version) => {
       await useBinary(etcdBinaries(version).etcd);
       expectEnd(
@@ -93,7 +93,7 @@ describe('bootstrap', () => {
   );
 });
 
-describe('a running member', () => {
+describe('apply on a running member', () => {
   let metrics: string;
 
   beforeAll(async () => {
@@ -103,7 +103,7 @@ describe('a running member', () => {
     expectEnd(await cluster.bootstrap(), 0);
   });
 
-  test('may keep the ports that it holds, and is not disturbed by the rehearsal', async () => {
+  test('accepts the ports that the member already uses, and the rehearsal does not disturb it', async () => {
     const before = [node.etcdPid(), node.read('etc', 'etcd.conf')];
     expectEnd(
       await apply(`snapshotCount: 5000, ${metrics}`, '--dry-run'),
@@ -113,7 +113,7 @@ describe('a running member', () => {
     expect([node.etcdPid(), node.read('etc', 'etcd.conf')]).toEqual(before);
   });
 
-  test('is not given a port that is in use, by another program or by its own clients', async ({
+  test("refuses a port that another program or the member's client listener uses", async ({
     onTestFinished,
   }) => {
     const [port] = await freePorts(1);
@@ -129,7 +129,7 @@ describe('a running member', () => {
     ['options: { ETCD_MAX_LEARNERS: 0 }', 'learner'],
     ['options: { ETCD_FEATURE_GATES: AllAlpha=true }', 'InitialCorruptCheck'],
     ['quotaBackendBytes: 1000000', 'minimum quota'],
-  ])('is not given %s', async (settings, reason) => {
+  ])('refuses %s', async (settings, reason) => {
     expectEnd(await apply(settings), 6, reason, 'nothing was changed');
   });
 });

@@ -171,7 +171,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
     expect(wrongKey.stderr + wrong.stderr).not.toMatch(/AGE-SECRET-KEY-1\w|mistyped-secret/);
   });
 
-  test('a bucket that refuses does not hide the agents, and plain latest points to the bucket', async () => {
+  test('list shows the agents even if the bucket denies access, and verify latest suggests s3:latest', async () => {
     const outcome = await cluster.coordinator([
       'snapshot',
       'list',
@@ -184,7 +184,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
     expectEnd(await verify('latest'), 1, 'snapshot verify s3:latest');
   });
 
-  test('a bucket that hangs does not hide the agents, and verify times out', async () => {
+  test('list shows the agents even if the bucket hangs, and verify times out', async () => {
     front.fault = 'hang';
     onTestFinished(() => {
       front.fault = 'none';
@@ -207,7 +207,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
     expect(front.requests.filter((request) => request.endsWith('.db.age'))).toEqual([]);
   });
 
-  test('Ctrl-C ends a download that hangs', async () => {
+  test('Ctrl-C cancels a hung download', async () => {
     const running = cluster.startCoordinator(['snapshot', 'verify', 's3:latest', ...withKey()]);
     front.fault = ({ url }) => {
       if (url?.endsWith('.db.age') !== true) return 'none';

@@ -1,6 +1,7 @@
 /**
- * A restore on real etcd 3.5 while one node's agent is not reached and its etcd runs on: it is fenced as soon as its agent sees
- * the others again, remembers that, and rejoins when it has been told; the same when the restore is taken back.
+ * A restore on real etcd 3.5 while one node's agent is unreachable and its etcd keeps running. The node is fenced as
+ * soon as its agent sees its peers, stays fenced across a restart, and rejoins once it receives the new spec. Later
+ * tests undo and repeat the restore.
  */
 import { beforeAll, expect, test } from 'vitest';
 import { describeOutcome, foreignSnapshot, rotatingEtcd, type TestNode, waitFor } from '../support/index.js';
@@ -19,7 +20,7 @@ beforeAll(async () => {
   return () => world.healing.close();
 });
 
-test('without the node that is away: the others are the cluster, and the revision is raised for Kubernetes', async () => {
+test('restore --without skips an unreachable node and bumps the revision for Kubernetes', async () => {
   away.pauseAgent();
   const refused = await world.restore();
   expect(refused.code, describeOutcome(refused)).toBe(6);
@@ -30,14 +31,14 @@ test('without the node that is away: the others are the cluster, and the revisio
   await world.healing.whole(30_000, others);
   const status = await world.healing.status(others[0]!);
   expect(BigInt(status!.revision)).toBeGreaterThan(1_000_000_000n);
-  expect(away.etcdPid(), 'nobody has stopped it yet').toBeDefined();
+  expect(away.etcdPid(), 'etcd has not been fenced yet').toBeDefined();
 });
 
-test('its etcd is stopped when its agent sees the others, and not started when it is alone', async () => {
+test('the skipped node is fenced when its agent sees its peers, and stays fenced after a restart', async () => {
   let mark = newestEvent(away);
   away.resumeAgent();
   await world.healing.orTold(
-    waitFor('the fence', () => eventLines(away, mark).includes('done fence stopEtcd'), 30_000),
+    waitFor('the node to be fenced', () => eventLines(away, mark).includes('done fence stopEtcd'), 30_000),
   );
   expect(away.etcdPids()).toEqual([]);
   await away.endAgent();
@@ -45,12 +46,12 @@ test('its etcd is stopped when its agent sees the others, and not started when i
   mark = newestEvent(away);
   await away.startAgent();
   const waits = /^waiting fence a peer reported .*generation \d+.*: waiting for the coordinator$/;
-  await waitFor('why it waits', () => eventLines(away, mark).some((line) => waits.test(line)));
+  await waitFor('the waiting event', () => eventLines(away, mark).some((line) => waits.test(line)));
   expect(away.etcdPids()).toEqual([]);
   for (const node of others) node.resumeAgent();
 });
 
-test('told by restore --resume it rejoins by the ordinary repair, and its former data is moved aside', async () => {
+test('after restore --resume, the skipped node quarantines its old data and rejoins', async () => {
   const repairs = repairsOf(away).length;
   const outcome = await world.cluster.must(['restore', '--resume']);
   expect(outcome.stdout).toMatch(/etcd2 now has configuration generation/);
@@ -63,7 +64,7 @@ test('told by restore --resume it rejoins by the ordinary repair, and its former
   expect(world.aside(away)).toHaveLength(1);
 });
 
-test('taken back, all nodes have the data of before, above every revision that clients have seen; cut short it goes on', async () => {
+test('an interrupted restore undo resumes and brings back the previous data at a higher revision', async () => {
   const seen = await world.revision();
   const cut = await world.cutShort(['restore', 'undo', '--yes', '--confirm', 'test'], 'Start etcd');
   expect(cut.signal).toBe('SIGKILL');
@@ -78,7 +79,7 @@ test('taken back, all nodes have the data of before, above every revision that c
   expect(again.stderr).toMatch(/no restore was run/);
 });
 
-test('the same snapshot once more goes on above that, and only what was written is lost; clients that watch hold nothing up', async () => {
+test('restoring the same snapshot again raises the revision further and does not wait for watchers', async () => {
   const logs = () => world.nodes.map((node) => node.read('agent', 'etcd.log')!);
   const shutdowns = () => logs().map((log) => log.match(/received .*signal.* shutting down/g)?.length);
   const before = shutdowns();
@@ -93,7 +94,7 @@ test('the same snapshot once more goes on above that, and only what was written 
   expect(await world.revision()).toBeGreaterThan(seen);
 });
 
-test("an older version's snapshot of another cluster is told apart, and restored without the alarm it was saved under", async () => {
+test('a foreign etcd 3.4 snapshot is restored with a warning and without its NOSPACE alarm', async () => {
   const keys = { 'foreign/a': 'of 3.4', 'foreign/b': 'too' };
   const file = await foreignSnapshot('3.4.23', world.cluster.dir, keys, { full: true });
   const outcome = await world.restoreOf(file);

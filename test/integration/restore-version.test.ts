@@ -1,4 +1,4 @@
-/** The way back from etcd 3.5 to 3.4, with the commands of docs/upgrade.md. */
+/** Rolling back from etcd 3.5 to 3.4 with the commands in docs/upgrade.md. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

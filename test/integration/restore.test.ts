@@ -1,4 +1,4 @@
-/** A restore of a whole cluster, there and back, killed at every step. */
+/** A full cluster restore and its undo, with the coordinator killed at every step. */
 import { rotatingEtcd } from '../support/index.js';
 import { tellRestoreRows } from '../worlds/loopback/restore-rows.js';
 

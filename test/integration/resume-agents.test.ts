@@ -1,6 +1,6 @@
 /**
- * Agents and etcds that are killed, stopped or absent while a bootstrap runs: it ends in bounded time and names the node;
- * when the agent is back, the same command makes the cluster whole.
+ * Agents and etcd processes that are killed, suspended or absent during a bootstrap. The command exits in bounded time
+ * and names the node. Once the agent is back, a rerun gives a healthy cluster.
  */
 import { describe, expect, test } from 'vitest';
 import {
@@ -14,7 +14,7 @@ import {
   waitFor,
 } from '../support/index.js';
 
-test('one agent killed at every phase in turn: each time an error that names it, in the end one healthy cluster', async (context) => {
+test('killing an agent in each phase gives an error that names it, and a rerun completes the bootstrap', async (context) => {
   const cluster = await clusterOf(context);
   await cluster.prepare();
   const ids = new Set<string>();
@@ -23,9 +23,9 @@ test('one agent killed at every phase in turn: each time an error that names it,
     const victim = cluster.nodes[index % cluster.nodes.length]!;
     const { struck, outcome } = await strikeAt(cluster, phase, 'begin', () => victim.endAgent());
     if (struck) strikes += 1;
-    // A strike that came late has left the next run nothing to do in a phase.
-    else expect(outcome.code, `${phase} did not come\n${describeOutcome(outcome)}`).toBe(0);
-    // The phase may have been over for this node before the kill.
+    // A late fault may have left the next run nothing to do in this phase.
+    else expect(outcome.code, `${phase} was not reached\n${describeOutcome(outcome)}`).toBe(0);
+    // The node may have finished the phase before the kill.
     if (outcome.code !== 0) {
       expectEnd(outcome, outcome.code ?? 0, victim.name, 'next:');
       expect([1, 3, 4, 5], describeOutcome(outcome)).toContain(outcome.code);
@@ -42,7 +42,7 @@ test('one agent killed at every phase in turn: each time an error that names it,
   expect([...ids]).toEqual([record.bootstrapId]);
 });
 
-test('all three agents killed while etcd starts: restarted, the same command makes the cluster whole', async (context) => {
+test('after all three agents are killed while etcd starts, a rerun completes the same bootstrap', async (context) => {
   const cluster = await clusterOf(context);
   await cluster.prepare();
   const { struck, outcome } = await strikeAt(cluster, 'Start etcd on ', 'begin', async () => {
@@ -55,7 +55,7 @@ test('all three agents killed while etcd starts: restarted, the same command mak
   expect((await expectWhole(cluster, await cluster.bootstrap())).bootstrapId).toBe(bootstrapId);
 });
 
-test('an agent that does not run is named, with exit code 5; once it runs, the same command ends healthy', async (context) => {
+test('a stopped agent is reported with exit code 5, and a rerun succeeds once it is started', async (context) => {
   const cluster = await clusterOf(context, { nodes: 2 });
   await cluster.must(['init', '-f', cluster.topologyFile]);
   await cluster.giveTokens();
@@ -63,12 +63,12 @@ test('an agent that does not run is named, with exit code 5; once it runs, the s
   const outcome = await cluster.bootstrap();
   expectEnd(outcome, 5, 'the agent on etcd1 cannot be reached', 'etcd-agent is not running', 'next:');
   expect(outcome.stderr).not.toContain('agent on etcd0');
-  expect(cluster.record(), 'nothing has begun').toBeUndefined();
+  expect(cluster.record(), 'the bootstrap has not started').toBeUndefined();
   await cluster.nodes[1]!.startAgent();
   await expectWhole(cluster, await cluster.bootstrap());
 });
 
-test('an etcd killed right after its start is started again, on its own WAL, and the bootstrap ends healthy', async (context) => {
+test('an etcd killed right after its first start is restarted, and the bootstrap succeeds', async (context) => {
   const cluster = await clusterOf(context);
   await cluster.prepare();
   const victim = cluster.nodes[1]!;
@@ -82,9 +82,9 @@ test('an etcd killed right after its start is started again, on its own WAL, and
   expect(victim.agentLog()).toContain('etcd exited; restarting');
 });
 
-// These wait for deadlines rather than for work: they can share the machine.
-describe.concurrent('an agent that hangs', () => {
-  test('from the beginning: the coordinator gives up in bounded time and names it', async (context) => {
+// These tests mostly wait for timeouts, so they can run concurrently.
+describe.concurrent('a hung agent', () => {
+  test('fails the bootstrap with a handshake timeout that names the node', async (context) => {
     const cluster = await clusterOf(context, { nodes: 2 });
     await cluster.prepare();
     cluster.nodes[1]!.pauseAgent();
@@ -96,7 +96,7 @@ describe.concurrent('an agent that hangs', () => {
   });
 
   test.for(['Configure ', 'Check '])(
-    'in the phase "%s": the coordinator gives up in bounded time and names it; let go, it ends healthy',
+    'in the phase "%s" times out with the node\'s name, and a rerun succeeds after it resumes',
     { timeout: 150_000 },
     async (phase, context) => {
       const cluster = await clusterOf(context, { nodes: 2 });
@@ -119,7 +119,7 @@ describe.concurrent('an agent that hangs', () => {
   );
 });
 
-test('etcd outlives its agent: killed and started again, the agent adopts the same process and starts no second', async (context) => {
+test('etcd outlives its agent, and the restarted agent adopts the running process', async (context) => {
   const cluster = await clusterOf(context, { nodes: 1 });
   await cluster.prepare();
   await expectWhole(cluster, await cluster.bootstrap());
@@ -136,13 +136,13 @@ test('etcd outlives its agent: killed and started again, the agent adopts the sa
     });
     expect(node.etcdPids()).toEqual([pid]);
   }
-  // And it is not only remembered: when it ends, the agent that adopted it starts it again.
+  // The agent also supervises the adopted process, and restarts it when it exits.
   await killAndWait(pid);
   await waitFor('a new etcd', () => node.etcdPid() !== undefined && node.etcdPid() !== pid);
   await waitFor('health', async () => (await cluster.coordinator(['health'])).code === 0);
 });
 
-test('an etcd that ended together with its agent, as in a power cut, runs again once the agent is back', async (context) => {
+test('after etcd and its agent are both killed, the restarted agent starts etcd again', async (context) => {
   const cluster = await clusterOf(context, { nodes: 1 });
   await cluster.prepare();
   await expectWhole(cluster, await cluster.bootstrap());

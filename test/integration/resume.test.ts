@@ -1,6 +1,6 @@
 /**
- * The coordinator is killed while it bootstraps, at every step and at moments drawn from seeds; run again, it goes on from
- * what is true. Agents that are killed are in resume-agents.test.ts.
+ * The coordinator is killed during a bootstrap, at every step and at seeded random times. A rerun resumes from the
+ * observed state. resume-agents.test.ts covers killed agents.
  */
 
 import { existsSync } from 'node:fs';
@@ -20,7 +20,7 @@ import {
 } from '../support/index.js';
 import { rotating } from '../support/rotation.js';
 
-test('a coordinator killed at the beginning and the end of every phase in turn has, run again, one bootstrap and its ids', async (context) => {
+test('a coordinator killed at the start and end of every phase resumes under the same bootstrap ID', async (context) => {
   const cluster = await clusterOf(context);
   await cluster.prepare();
   const ids = new Set<string>();
@@ -28,7 +28,7 @@ test('a coordinator killed at the beginning and the end of every phase in turn h
   for (const phase of bootstrapPhases) {
     for (const at of ['begin', 'end'] as const) {
       const { struck, outcome } = await strikeAt(cluster, phase, at, ({ kill }) => kill('SIGKILL'));
-      // Where the phases before it had nothing left to do, the bootstrap went through: no failure either.
+      // If earlier runs left nothing to do in this phase, the bootstrap completes, which is also valid.
       if (struck) expect(outcome.signal, describeOutcome(outcome)).toBe('SIGKILL');
       else expectEnd(outcome, 0);
       if (struck) struckAt.push(`${phase} ${at}`);
@@ -36,16 +36,16 @@ test('a coordinator killed at the beginning and the end of every phase in turn h
       if (record !== undefined) ids.add(record.bootstrapId);
     }
   }
-  // Enrolment is over once it is over; every other phase comes again as long as etcd has not started.
+  // Enrolment happens only once. Every other phase is repeated until etcd has started.
   expect(struckAt.length, struckAt.join(', ')).toBeGreaterThanOrEqual(11);
   const record = await expectWhole(cluster, await cluster.bootstrap());
   expect([...ids]).toEqual([record.bootstrapId]);
 });
 
-// Each time from the same beginning, three kills each: the seed in a name strikes at the same moments again, and
-// ETCD_AGENT_TEST_SEEDS=37,53 at others.
+// Each seed starts from the same state and kills the coordinator three times, at reproducible delays. Set
+// ETCD_AGENT_TEST_SEEDS=37,53 to try other seeds.
 const seeds = process.env.ETCD_AGENT_TEST_SEEDS?.split(',').map(Number) ?? [rotating([11, 23])];
-describe('killed at moments', () => {
+describe('a coordinator killed at random times', () => {
   let cluster: TestCluster;
 
   beforeAll(async () => {
@@ -56,7 +56,7 @@ describe('killed at moments', () => {
     return () => cluster.close();
   });
 
-  test.each(seeds)('drawn from seed %i, it finishes in the end what it began, under one id', async (seed) => {
+  test.each(seeds)('completes the bootstrap under one ID (seed %i)', async (seed) => {
     const random = seeded(seed);
     await cluster.goBack();
     await cluster.startAgents();
@@ -82,7 +82,7 @@ describe('killed at moments', () => {
   });
 });
 
-test('Ctrl-C ends with 130 and says what to run; run again, it is healthy', async (context) => {
+test('Ctrl-C exits 130 and says how to resume, and a rerun gives a healthy cluster', async (context) => {
   const cluster = await clusterOf(context, { nodes: 1 });
   await cluster.prepare();
   const { outcome } = await strikeAt(cluster, 'Issue certificates for ', 'begin', ({ kill }) =>
@@ -93,14 +93,14 @@ test('Ctrl-C ends with 130 and says what to run; run again, it is healthy', asyn
   expect(existsSync(join(cluster.nodes[0]!.runDir, 'may-start-empty'))).toBe(false);
 });
 
-test('of two coordinators at once one bootstraps, the other is refused and told which process has the state', async (context) => {
+test('a second concurrent bootstrap is refused with the PID of the lock holder', async (context) => {
   const cluster = await clusterOf(context, { nodes: 1 });
   await cluster.prepare();
   let second: ReturnType<typeof cluster.bootstrap> | undefined;
   let firstPid = 0;
   const { outcome } = await strikeAt(cluster, 'Enrol', 'begin', async (first) => {
     firstPid = first.pid;
-    // Held in its tracks until the second has had its answer.
+    // Suspend the first coordinator until the second has exited.
     first.kill('SIGSTOP');
     second = cluster.bootstrap();
     await second;

@@ -1,4 +1,4 @@
-/** Revoked certificates of applications, nodes and the operator stay rejected by etcd, whichever copy of the state acts. */
+/** etcd keeps rejecting revoked application, node and operator certificates, whichever copy of the state is used. */
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { join } from 'node:path';
@@ -93,14 +93,19 @@ test('an outdated state does not undo a revocation', async () => {
   expect(await accepting(all)).toEqual([0, 0, 3]);
 });
 
-test.runIf(hasRelease('9bfa68d'))('nor does the previous coordinator with an outdated state', async () => {
-  const { coordinator } = await releasedPrograms('9bfa68d');
-  expectEnd(
-    await runProgram(coordinator, ['--state', path('older'), 'certs', 'revoke', 'other', '--yes']),
-    0,
-  );
-  expect(await accepting(['app', 'other'].map((name) => credentials(path(name), 'client')))).toEqual([0, 0]);
-});
+test.runIf(hasRelease('9bfa68d'))(
+  "the previous release's coordinator with an outdated state does not undo a revocation",
+  async () => {
+    const { coordinator } = await releasedPrograms('9bfa68d');
+    expectEnd(
+      await runProgram(coordinator, ['--state', path('older'), 'certs', 'revoke', 'other', '--yes']),
+      0,
+    );
+    expect(await accepting(['app', 'other'].map((name) => credentials(path(name), 'client')))).toEqual([
+      0, 0,
+    ]);
+  },
+);
 
 test('a removed node loses access with every certificate it had, and can join again', async () => {
   const node = cluster.node('etcd2');

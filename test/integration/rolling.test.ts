@@ -1,4 +1,4 @@
-/** Changes that take every member out of service once, one after the other, while clients write. */
+/** Rolling changes that restart each member in turn while clients write. */
 import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
@@ -18,7 +18,7 @@ import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { StreamClient } from '../worlds/loopback/stream-client.js';
 import { Writer } from '../worlds/loopback/writer.js';
 
-describe('a running cluster of three', () => {
+describe('a running three-member cluster', () => {
   let world: HealingWorld;
   let original: string;
 
@@ -28,7 +28,7 @@ describe('a running cluster of three', () => {
     return () => world.close();
   });
 
-  /** The topology with these etcd settings added; its path. */
+  /** Writes the topology with these etcd settings added, and returns its path. */
   function edited(settings: string): string {
     const text = original.replace('electionTimeout: 1000', `electionTimeout: 1000, ${settings}`);
     expect(text).not.toBe(original);
@@ -43,7 +43,7 @@ describe('a running cluster of three', () => {
     return agents.filter((each) => each.pendingRestart?.settings.length !== 0).map(({ name }) => name);
   }
 
-  /** The variable as the process has it, not as the file says. */
+  /** Reads the variable from the running process, not from etcd.conf. */
   function runsWith(node: TestNode, variable: string): string | undefined {
     const environment = readFileSync(`/proc/${node.etcdPid()}/environ`, 'utf8').split('\0');
     return environment.find((each) => each.startsWith(`${variable}=`))?.slice(variable.length + 1);
@@ -51,7 +51,7 @@ describe('a running cluster of three', () => {
 
   const everywhere = (variable: string) => world.nodes.map((node) => runsWith(node, variable));
 
-  test('takes another setting with no write lost, interrupted between two members and gone on with', async () => {
+  test('applies new settings without losing a write, even if interrupted between two members', async () => {
     const leader = await world.leader();
     const file = edited('snapshotCount: 5000, options: { ETCD_MAX_TXN_OPS: 256 }');
     await world.roundWithoutOutage(async () => {
@@ -102,7 +102,7 @@ describe('a running cluster of three', () => {
     await world.whole(60_000);
   });
 
-  test('says what is to do and what etcd refuses before anything is changed', async () => {
+  test('reports planned restarts and rejects invalid etcd options before changing anything', async () => {
     const file = edited('maxRequestBytes: 2000000');
     const planned = await world.cluster.coordinator(['apply', '-f', file, '--dry-run', '--exit-code']);
     expect(planned.code, describeOutcome(planned)).toBe(8);
@@ -121,7 +121,7 @@ describe('a running cluster of three', () => {
     expectEnd(await world.cluster.coordinator(['apply', '-f', file, '--dry-run', '--exit-code']), 0);
   });
 
-  test('restarts nobody while one host has no room for the settings', async ({ skip }) => {
+  test('restarts no member if one host has no disk space for the new settings', async ({ skip }) => {
     const [, second] = world.nodes as [TestNode, TestNode];
     const { stateDir } = second;
     const copyTo = (from: string, to: string) => cpSync(from, to, { recursive: true });
@@ -150,9 +150,9 @@ describe('a running cluster of three', () => {
     await second.startAgent();
   });
 
-  test('stops where another member fails on the way, and goes on when it is back', async () => {
+  test('stops a rolling restart if another member fails, and completes it after the member returns', async () => {
     const { cluster } = world;
-    // It comes last.
+    // The leader is restarted last.
     const leader = await world.leader();
     const running = cluster.startCoordinator(['restart', '--yes'], { timeoutMs: 180_000 });
     await waitFor('the first restart', () => /Restart etcd\d: done/.test(running.stderr()), 60_000, 5);
@@ -167,7 +167,7 @@ describe('a running cluster of three', () => {
     expectEnd(await cluster.coordinator(['restart', '--yes'], { timeoutMs: 180_000 }), 0);
   });
 
-  test('restarts members in turn, the canary first, and not while one is down', async () => {
+  test('restarts the canary first, and refuses a restart while a member is down', async () => {
     const pids = world.cluster.etcdPids();
     const canary = await world.leader();
     await world.roundWithoutOutage(async () => {

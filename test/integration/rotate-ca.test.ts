@@ -1,4 +1,4 @@
-/** The CAs of a running cluster are exchanged for others with other keys, while applications of each kind write. */
+/** CA rotation with new keys on a running cluster, while clients with different CA bundles write. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readCertificate, splitCertificates } from '@etcd-agent/pki';
@@ -19,7 +19,7 @@ beforeAll(async () => {
 const rotate = (...more: string[]) =>
   world.cluster.coordinator(['certs', 'rotate-ca', '--yes', ...more], { timeoutMs: 180_000 });
 
-/** Names of the CAs that have signed what the members show. */
+/** Returns the issuer names of the members' server and peer certificates. */
 const issuers = () =>
   world.nodes.flatMap(({ confDir }) =>
     ['etcd.pem', 'peer.pem'].map(
@@ -29,7 +29,7 @@ const issuers = () =>
 
 const isNew = (name: string) => / G\d+$/.test(name);
 
-/** Whether each member takes a client with these files. */
+/** Returns, for each member, whether it accepts a client with these files. */
 async function isTaken(files: string): Promise<boolean[]> {
   const { cluster, nodes } = world;
   const env = {
@@ -48,17 +48,17 @@ async function isTaken(files: string): Promise<boolean[]> {
   );
 }
 
-test('clients that know the former CA, both, or only the next one write all the while, and nothing is lost', async () => {
+test('clients that trust the old CA, both CAs or only the new CA keep writing during a rotation', async () => {
   const { cluster } = world;
   const app = join(cluster.dir, 'app');
   await cluster.must(['certs', 'client', 'app', '--out', app]);
   const before = await cluster.coordinator(['certs', 'rotate-ca', '--dry-run']);
   expect(before.stdout, describeOutcome(before)).toContain('restart etcd0, etcd1, etcd2');
   const others: Writer[] = [];
-  // The writer of the round has the operator's files of before.
+  // The round's own writer uses the operator's files from before the rotation.
   await world.roundWithoutOutage(async () => {
     const rotated = rotate();
-    await waitFor('certificates of the next CA', async () => issuers().every(isNew), 60_000, 20);
+    await waitFor('certificates from the new CA', async () => issuers().every(isNew), 60_000, 20);
     const both = await etcdCredentials(cluster);
     const [next] = splitCertificates(both.ca) as [string, string];
     const start = (prefix: string, credentials: EtcdCredentials) =>
@@ -75,13 +75,13 @@ test('clients that know the former CA, both, or only the next one write all the 
     await world.expectKept(each);
   }
   expectEnd(await cluster.coordinator(['status']), 0);
-  // The daily timer has nothing to do, and nobody waits for another restart.
+  // The daily timer has nothing to renew, and no restart is pending.
   expect((await cluster.must(['certs', 'renew', '--due'])).stdout).toContain('no certificate was renewed');
   expect((await cluster.must(['restart', '--pending'])).stdout).toContain('no member has a pending restart');
   expect(await isTaken(app)).toEqual([true, true, true]);
 });
 
-test('at the end members forget the former CAs: a client that has not followed is turned away', async () => {
+test('after --finish, members reject a client that still has a certificate from the old CA', async () => {
   const { cluster } = world;
   const [app, other] = ['app', 'other'].map((name) => join(cluster.dir, name)) as [string, string];
   await cluster.must(['certs', 'client', 'other', '--out', other]);
@@ -97,7 +97,7 @@ test('at the end members forget the former CAs: a client that has not followed i
   expectEnd(await cluster.coordinator(['status']), 0);
 });
 
-test('after a key was stolen, the command killed at each step and run again: nobody trusts the former CAs any more', async () => {
+test('--stolen resumes after being killed at each step, and members stop trusting the old CAs', async () => {
   const { cluster } = world;
   const former = join(cluster.dir, 'former');
   await cluster.must(['certs', 'client', 'former', '--out', former]);
@@ -115,7 +115,7 @@ test('after a key was stolen, the command killed at each step and run again: nob
         });
         const outcome = await running.ended;
         expect(killed, `${step}${end} ${describeOutcome(outcome)}`).toBe(true);
-        // By then every member shows a certificate of the next CA.
+        // At this point every member presents a certificate from the new CA.
         if (step === 'Install the etcd' && end !== ' ...') writer ??= await Writer.start(cluster, 'stolen/');
       }
     expectEnd(await rotate('--stolen'), 0);

@@ -42,7 +42,7 @@ describe.skipIf(s3Missing)('the S3 client', () => {
     await s3?.stop();
   });
 
-  /** A new bucket behind a front. */
+  /** Creates a bucket behind a fault-injecting proxy. */
   async function setUp(options: offsite.BucketOptions & { tls?: boolean } = {}) {
     const front = await startS3Front(s3.endpoint, options);
     onTestFinished(() => front.stop());

@@ -1,6 +1,6 @@
 /**
- * What can happen to a cluster, as the simulation runs it too, with real etcds: all scenarios that need no minutes.
- * The others have each of these faults in the heal- files. And what comes of repaired members whose etcd forgets that they vote.
+ * Runs the simulation's short scenarios against real etcd. The heal-*.test.ts files cover the faults in the long ones.
+ * Also covers repaired members whose database still lists them as learners.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -30,21 +30,22 @@ beforeAll(async () => {
   return () => world.close();
 });
 
-test('twenty of them', () => {
+test('at least twenty scenarios run against real etcd', () => {
   expect(here.length).toBeGreaterThanOrEqual(20);
 });
 
 test.each(here)('$name', (scenario) => runScenario(world, scenario));
 
-// From here on the cluster is taken apart. Databases of 3.5.1 to 3.5.19 show a repaired member as a learner for ever.
-test('two intact disks of repaired members are to be started; no recovery that loses writes is offered', async () => {
+// The remaining tests dismantle the cluster. In etcd 3.5.1 to 3.5.19, the database permanently lists a repaired member
+// as a learner.
+test('recover advises starting two intact repaired members instead of offering a lossy recovery', async () => {
   const [lost, ...intact] = world.nodes;
   for (const node of intact) await world.round(() => wipe(node, 'killed'), { repaired: [node] });
   if (version === '3.5.16') await world.explains(intact[0]!, 'install etcd 3.5.32 or a later');
   await Promise.all(world.nodes.map(powerOff));
   await wipe(lost!, 'running');
   for (const node of world.nodes) {
-    // Their etcd ends at once, however often it is started.
+    // etcd exits immediately on every start.
     node.configure({ etcdBinary: '/bin/false' });
     await node.startAgent();
   }
@@ -58,7 +59,7 @@ test('two intact disks of repaired members are to be started; no recovery that l
 }, 180_000);
 
 test.runIf(version === '3.5.16')(
-  'started, they are the cluster again; upgraded one by one, every database comes to list its voters, as etcd 3.6 needs it',
+  "the restarted members recover, and a rolling upgrade corrects each database's voter list for 3.6",
   async () => {
     const start = async (node: TestNode, etcdBinary: string) => {
       await powerOff(node);
@@ -70,14 +71,14 @@ test.runIf(version === '3.5.16')(
     for (const node of world.nodes) {
       await start(node, etcdBinaries('3.5.30').etcd);
       await world.whole(60_000);
-      // What is in the database for good is not applied again at the next start.
+      // An entry that is committed to the database is not reapplied at the next start.
       await etcdctl(world.cluster, node, ['put', 'upgraded', node.name]);
       await sleep(500);
     }
     const voters = (await world.list())!.map(({ id }) => [id, 'voter']).sort();
     for (const node of world.nodes)
       await waitFor(
-        `the rows of ${node.name}`,
+        `the stored member list of ${node.name}`,
         async () => isDeepStrictEqual(await rowsOf(node), voters),
         90_000,
       );
@@ -85,7 +86,7 @@ test.runIf(version === '3.5.16')(
   240_000,
 );
 
-/** While etcd writes, what is read may not fit together. */
+/** Returns undefined if a concurrent write by etcd makes the file inconsistent. */
 async function rowsOf(node: TestNode): Promise<string[][] | undefined> {
   const bytes = readFileSync(join(node.dataDir, 'member', 'snap', 'db'));
   const backend = await readBackend(async (offset, length) => bytes.subarray(offset, offset + length)).catch(

@@ -1,6 +1,6 @@
 /**
- * `coordinator snapshot` over real clusters: what is saved is what the members have, and what is not whole, or not ours, is said
- * to be so. Nothing half is left behind.
+ * `coordinator snapshot` on real clusters. A saved snapshot matches the members' data, corrupt and foreign snapshots
+ * are reported as such, and no partial file is left behind.
  */
 import { copyFileSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -27,7 +27,7 @@ interface Saving {
   readonly dir: string;
 }
 
-/** Of the versions before, what their clusters were saved to. */
+/** The etcd versions whose snapshots earlier cases have saved. */
 const older: string[] = [];
 const keptIn = workspace('snapshots');
 
@@ -55,7 +55,8 @@ describe.each([
     for (let each = 0; each < 5; each += 1) await put(`/k/${each % 3}`, `value ${each}`);
     await cluster.etcdctl(['del', '/k/1']);
     await put('/k/2', 'the last one');
-    // A cluster at rest after it: some versions do not hash the compacted revision, which is the newest one then.
+    // The cluster stays idle after the compaction. Some versions do not hash the compacted revision, which is then the
+    // newest.
     await cluster.must(['compact', '--yes']);
     return () => cluster.close();
   });
@@ -65,7 +66,7 @@ describe.each([
     if (outcome.code !== 0) throw new Error(describeOutcome(outcome));
   }
 
-  test('one is saved, from a follower where there is one, and says what is in it', async () => {
+  test('save takes a snapshot, from a follower if there is one, and reports its size and revision', async () => {
     const saved = await json(['snapshot', 'save', saving.dir]);
     file = saved.file as string;
     copyFileSync(file, join(keptIn, `${version}.db`));
@@ -85,7 +86,7 @@ describe.each([
     expect(listed.here).toMatchObject([{ file, there: true, verified: null }]);
   });
 
-  test('its test restore has the keys, the revision and the hash of the members', async () => {
+  test('verify restores the snapshot and finds the expected keys, revision and member hash', async () => {
     const verified = await json(['snapshot', 'verify', file]);
     const asked = await saving.cluster.etcdctl(['endpoint', 'hashkv', '-w', 'json']);
     const hashes = (JSON.parse(asked.stdout) as { HashKV: { hash: number } }[]).map(
@@ -99,11 +100,11 @@ describe.each([
       content: { revision: here!.revision, keys: here!.keys, hash: hashes[0] },
     });
     expect(here!.verified).toMatchObject({ content: verified.content });
-    // The copy that was sent for it is gone again.
+    // The copy that was uploaded for verification has been deleted.
     expect((listed.nodes as { snapshots: object[] }[]).flatMap(({ snapshots }) => snapshots)).toEqual([]);
   });
 
-  test.runIf(nodes === 3)('a file that is there is left as it is', async () => {
+  test.runIf(nodes === 3)('save does not overwrite an existing file', async () => {
     const before = readFileSync(file);
     const refused = await saving.cluster.coordinator(['snapshot', 'save', file]);
     expectEnd(refused, 6);
@@ -111,7 +112,7 @@ describe.each([
     expect(readFileSync(file)).toEqual(before);
   });
 
-  test.runIf(nodes === 3)('one with a byte changed or cut short is said to be damaged', async () => {
+  test.runIf(nodes === 3)('verify rejects an altered or truncated snapshot', async () => {
     const whole = readFileSync(file);
     const flipped = Buffer.from(whole);
     flipped[whole.length >> 1]! ^= 1;
@@ -126,17 +127,14 @@ describe.each([
     }
   });
 
-  test.runIf(nodes === 3)(
-    'a copy of the database without a seal is tried, and said to be vouched for by nothing',
-    async () => {
-      writeFileSync(named('copy.db'), readFileSync(file).subarray(0, -32));
-      const outcome = await saving.cluster.coordinator(['snapshot', 'verify', named('copy.db')]);
-      expectEnd(outcome, 0);
-      expect(outcome.stderr).toMatch(/it has no checksum/);
-    },
-  );
+  test.runIf(nodes === 3)('verify accepts a database copy without a checksum, with a warning', async () => {
+    writeFileSync(named('copy.db'), readFileSync(file).subarray(0, -32));
+    const outcome = await saving.cluster.coordinator(['snapshot', 'verify', named('copy.db')]);
+    expectEnd(outcome, 0);
+    expect(outcome.stderr).toMatch(/it has no checksum/);
+  });
 
-  test("an older version's, of another cluster, is good, and said to be another's", async () => {
+  test("verify accepts an older version's snapshot and reports that it is from another cluster", async () => {
     for (const theirs of older.slice(-1)) {
       const verified = await json(['snapshot', 'verify', join(keptIn, `${theirs}.db`)]);
       expect(verified).toMatchObject({ ofThisCluster: false });
@@ -144,7 +142,7 @@ describe.each([
     older.push(version);
   });
 
-  test('with access control on, all of it goes on', async () => {
+  test('save and verify work with authentication enabled', async () => {
     const { cluster } = saving;
     for (const args of [
       ['user', 'add', 'root:secret'],
@@ -164,9 +162,9 @@ describe.each([
   });
 
   test.runIf(nodes === 3)(
-    'old ones are pruned once a newer one is verified, and a dry run shows them first',
+    'prune removes old snapshots once a newer one is verified, and a dry run only lists them',
     async () => {
-      // Verified: the first one, and the one that was saved with access control on.
+      // Two snapshots are verified: the first one, and the one saved with authentication enabled.
       const planned = await json(['snapshot', 'prune', '--keep', '1', '--dry-run']);
       expect(planned).toMatchObject({ removed: false, snapshots: [{ where: 'here', file }] });
       expect(existsSync(file)).toBe(true);
@@ -176,9 +174,9 @@ describe.each([
     },
   );
 
-  // On booted hosts too.
+  // The host tests also cover this.
   test.runIf(nodes === 3)(
-    'agents take them in turns once they are told to, and keep as many as they are told',
+    'agents take scheduled snapshots in turn and keep the configured number',
     async () => {
       const { cluster } = saving;
       const policy = 'snapshots: { every: 10s, keep: 1, minFreeBytes: 0 }\n';
@@ -217,19 +215,22 @@ describe.each([
     },
   );
 
-  test.runIf(nodes === 3)('one that the state cannot note is whole, and it is said', async () => {
-    const lock = await acquireLock(join(saving.cluster.stateDir, 'lock'), 'another command');
-    try {
-      const outcome = await saving.cluster.coordinator(['snapshot', 'save', named('unlisted.db')]);
-      expectEnd(outcome, 0);
-      expect(outcome.stderr).toMatch(/saved but will not appear in .* snapshot list: another coordinator/);
-      expect(existsSync(named('unlisted.db'))).toBe(true);
-    } finally {
-      await lock.release();
-    }
-  });
+  test.runIf(nodes === 3)(
+    'save succeeds with a warning if the state is locked and cannot record the snapshot',
+    async () => {
+      const lock = await acquireLock(join(saving.cluster.stateDir, 'lock'), 'another command');
+      try {
+        const outcome = await saving.cluster.coordinator(['snapshot', 'save', named('unlisted.db')]);
+        expectEnd(outcome, 0);
+        expect(outcome.stderr).toMatch(/saved but will not appear in .* snapshot list: another coordinator/);
+        expect(existsSync(named('unlisted.db'))).toBe(true);
+      } finally {
+        await lock.release();
+      }
+    },
+  );
 
-  test.runIf(nodes === 3)('a disk that is too small for it is told before it is full', async (context) => {
+  test.runIf(nodes === 3)('save reports a full disk and leaves no partial file', async (context) => {
     const disk = mountSmall(named('small'), '8m', (why) => context.skip(why));
     try {
       disk.fill();
@@ -243,7 +244,7 @@ describe.each([
   });
 });
 
-test('a file that grows on a disk that fills up says so and leaves nothing', async (context) => {
+test('a partial file fails with ENOSPC when the disk fills up, and discarding it leaves nothing', async (context) => {
   const disk: SmallDisk = mountSmall(join(keptIn, 'small'), '4m', (why) => context.skip(why));
   try {
     const file = await PartialFile.begin(join(disk.path, 'x.part'));

@@ -35,7 +35,7 @@ beforeAll(async () => {
   expectEnd(await cluster.bootstrap(), 0);
 });
 
-test('status names a killed apply, not a running one, until its advice is followed', async () => {
+test('status reports a killed apply, but not a running one, until its advice is followed', async () => {
   const ports = await freePorts(2);
   for (const [at, port] of ports.entries())
     edit(`clientPort: ${cluster.nodes[at]!.ports.client}`, `clientPort: ${port}`);
@@ -54,14 +54,14 @@ test('status names a killed apply, not a running one, until its advice is follow
   expect((await cluster.must(['status'])).stderr).not.toContain('next:');
 });
 
-test('the advice also ends if the command was killed after its last step', async () => {
+test('following the advice also clears it if the command was killed after its last step', async () => {
   const log = join(cluster.stateDir, 'audit.jsonl');
   writeFileSync(log, readFileSync(log, 'utf8').replace(/.*"ended".*\n$/, ''));
   expectEnd(await pasteNext(await cluster.must(['status'])), 0);
   expect((await cluster.must(['status'])).stderr).not.toContain('next:');
 });
 
-test('no plan is made from a stale state', async () => {
+test('commands refuse to plan from a stale state', async () => {
   await cluster.must(['snapshot', 'save', path('snapshot.db')]);
   const commands = [
     apply(),
@@ -78,7 +78,7 @@ test('no plan is made from a stale state', async () => {
       .toMatchObject({ code: 6, stderr: expect.stringContaining('state refresh') });
 });
 
-test('status names a stale state, and the printed command catches up with ports, settings and nodes', async () => {
+test('status reports a stale state, and the printed command refreshes ports, settings and nodes', async () => {
   const status = await on('copy', 'status');
   expectEnd(status, 3);
   expect(status.stdout).toContain('state directory is stale');

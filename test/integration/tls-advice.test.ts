@@ -1,4 +1,4 @@
-/** Certificate problems are reported with their cause, and the printed advice ends them. */
+/** Certificate problems are reported with their cause, and the printed advice fixes them. */
 import { X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

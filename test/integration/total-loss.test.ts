@@ -61,7 +61,7 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
     let front: Awaited<ReturnType<typeof startS3Front>>;
     let bucket: Bucket;
     let old: TestCluster;
-    /** What the operator keeps elsewhere, and the application's files. */
+    /** A directory for the operator's off-site files and the application's files. */
     let safe: string;
     let recoveryFile: string;
     let keys: string[];
@@ -216,7 +216,7 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       expect([await latestHas('intact'), await latestHas('damaged')]).toEqual([false, true]);
     }, 420_000);
 
-    test('the manual brings the cluster back, and the application keeps its certificate', async () => {
+    test('the documented procedure rebuilds the cluster, and the application keeps its certificate', async () => {
       expectEnd(await old.coordinator(['rebuild', ...confirmed]), 6);
       expectEnd(await old.etcdctl(['put', 'key', 'before the loss']), 0);
       if (auth) {

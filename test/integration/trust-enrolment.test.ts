@@ -1,6 +1,6 @@
 /**
- * Enrolment against everybody who should not get an identity or hand one out: wrong tokens, relays, echoes. After each
- * the rightful agent is still enrolled with its token: nothing was spoilt.
+ * Enrolment must neither issue an identity to nor accept one from an unauthorized party: wrong tokens, relays and
+ * echoed proofs. The legitimate agent must still be able to enrol afterward.
  */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -38,7 +38,7 @@ let node: TestNode;
 let other: TestNode;
 const undo: (() => unknown)[] = [];
 
-// One state for all, and a host of its own for each test: the first of every pair is `node`, the second `other`.
+// The tests share a state directory, and each gets its own pair of hosts, `node` and `other`.
 const pairsMax = 4;
 let used = pairsMax;
 
@@ -68,13 +68,13 @@ function read(text: string): JoinToken {
   return reading.token;
 }
 
-/** Puts a token where the agent finds it, past the checks of `etcd-agent enrol`. */
+/** Installs a token on the host with `etcd-agent enrol`. */
 async function putToken(text: string, onto = node): Promise<void> {
   const outcome = await onto.agentCommand(['enrol', '--token-file', '-'], { stdin: text });
   expect(outcome.code, describeOutcome(outcome)).toBe(0);
 }
 
-/** `check` enrols what holds a token, and shows every node; this gives what it says of one. */
+/** Runs `check`, which enrols every node that has a token, and returns the agent finding for one node. */
 async function check(
   name: string,
 ): Promise<{ outcome: Outcome; result: string; message: string; next?: string }> {
@@ -96,7 +96,7 @@ async function expectRefused(
   expect(next).toBe(tokenAdvice());
   expect(existsSync(join(node.stateDir, 'identity.json'))).toBe(false);
   expect(existsSync(join(cluster.stateDir, 'nodes', `${node.name}.json`))).toBe(false);
-  await waitFor(`the agent's log to say ${why}`, () => why.test(node.agentLog()));
+  await waitFor(`the agent's log to match ${why}`, () => why.test(node.agentLog()));
   expect(audit().filter(({ action }) => action === 'enrol')).toContainEqual(
     expect.objectContaining({ node: node.name, outcome: 'refused' }),
   );
@@ -116,8 +116,8 @@ function audit(): { action: string; node?: string; outcome: string; detail?: Rec
     .map((line) => JSON.parse(line) as ReturnType<typeof audit>[number]);
 }
 
-describe('a token', () => {
-  it('with another secret enrols nobody; the right one does, afterwards', async () => {
+describe('a join token', () => {
+  it('with the wrong secret is refused, and the correct token still works', async () => {
     const text = await tokenFor(node.name);
     await putToken(encodeToken({ ...read(text), secret: Buffer.alloc(16, 7).toString('base64url') }));
     await node.startAgent();
@@ -126,21 +126,21 @@ describe('a token', () => {
     await expectEnrolled();
   });
 
-  it('of another node enrols nobody', async () => {
+  it('for another node is refused', async () => {
     await tokenFor(node.name);
     await putToken(await tokenFor(other.name));
     await node.startAgent();
     await expectRefused(/requested node etcd\d, but the token is for etcd\d/);
   });
 
-  it('that was replaced by a later one enrols nobody', async () => {
+  it('that was superseded by a newer one is refused', async () => {
     await putToken(await tokenFor(node.name));
     await tokenFor(node.name);
     await node.startAgent();
     await expectRefused(/does not match the token on this host/);
   });
 
-  it('made by another coordinator of the same cluster name enrols nobody', async () => {
+  it('from another coordinator with the same cluster name is refused', async () => {
     await tokenFor(node.name);
     const elsewhere = join(cluster.dir, 'elsewhere');
     await cluster.must(['init', '-f', cluster.topologyFile], { stateDir: elsewhere });
@@ -149,9 +149,9 @@ describe('a token', () => {
     await expectRefused(/does not match the (token on this host|CA pinned in the token)/);
   });
 
-  it('that has expired is refused on the host, and on the coordinator where it was installed in time', async () => {
+  it('that has expired is refused by the host, and by the coordinator if it was installed in time', async () => {
     const text = await tokenFor(node.name, '--ttl', '6s');
-    // As `etcd-agent enrol` keeps it, without the start of another program while it is good.
+    // Stores the token as `etcd-agent enrol` does, but without starting a process, which could outlast the TTL.
     await node.keepJoinToken(text);
     await node.startAgent();
     await sleep(Math.max(0, Date.parse(read(text).expiresAt) - Date.now()) + 50);
@@ -165,12 +165,12 @@ describe('a token', () => {
     expect(next).toBe(tokenAdvice());
   });
 
-  it('works once: a second host that has a copy of it gets nothing', async () => {
+  it('works only once: a second host with a copy is refused', async () => {
     const text = await tokenFor(node.name);
     await putToken(text);
     await node.startAgent();
     await expectEnrolled();
-    // The same address, another machine: a new state directory with the old token in it.
+    // Simulates another machine at the same address: a new state directory with the old token.
     await node.endAgent();
     rmSync(node.stateDir, { recursive: true });
     await putToken(text);
@@ -182,11 +182,11 @@ describe('a token', () => {
     expect(existsSync(join(node.stateDir, 'identity.json'))).toBe(false);
   });
 
-  it('used by a thief first belongs to the key of the thief: the rightful agent is refused, and it is on record', async () => {
+  it('first used by a thief is bound to that key, so the real agent is refused and this is audited', async () => {
     const text = await tokenFor(node.name);
     const token = read(text);
     const { request, publicKeySha256 } = await requestOf(node.name);
-    // Knows the secret, gets its certificate signed, and hangs up instead of taking it.
+    // The thief knows the secret and gets its CSR signed, but disconnects before receiving the certificate.
     const server = await listenRaw(
       node.ports.agent,
       subprotocols.enrolment,
@@ -217,12 +217,12 @@ describe('a token', () => {
         detail: expect.objectContaining({ why: expect.stringContaining('different key') }),
       }),
     );
-    // A new token puts it right.
+    // A new token fixes it.
     await putToken(await tokenFor(node.name));
     await expectEnrolled();
   });
 
-  it('cut short or altered on the way is refused by the host at once, and is not repeated on the screen', async () => {
+  it('that is truncated or altered is refused by the host and is not echoed', async () => {
     const text = await tokenFor(node.name);
     for (const broken of [
       text.slice(0, -9),
@@ -241,7 +241,7 @@ describe('a token', () => {
 });
 
 describe('a man in the middle', () => {
-  // The topology leads to the relay; the agent listens elsewhere. Afterwards the agent is reached without it.
+  // The topology points to the relay, and the agent listens on another port. Afterward the agent is contacted directly.
   async function throughRelay(papers: { certificate: string; key: string }): Promise<string[]> {
     const [hidden] = (await freePorts(1)) as [number];
     await putToken(await tokenFor(node.name));
@@ -263,14 +263,14 @@ describe('a man in the middle', () => {
     await expectEnrolled();
   }
 
-  it('with papers of its own gets nothing from the agent', async () => {
+  it('with a self-issued certificate gets no CSR from the agent', async () => {
     const frames = await throughRelay(await throwAwayPapers('coordinator'));
     await expectRefused(/the caller's certificate is not usable/);
     expect(frames.some((text) => text.includes('CERTIFICATE REQUEST'))).toBe(false);
     await afterwardsItEnrols();
   });
 
-  it('with the papers of another agent of this cluster gets nothing either', async () => {
+  it('with the certificate of another agent in this cluster gets no CSR', async () => {
     await putToken(await tokenFor(other.name), other);
     await other.startAgent();
     expect((await check(other.name)).result).toBe('ok');
@@ -280,8 +280,8 @@ describe('a man in the middle', () => {
     await afterwardsItEnrols();
   });
 
-  // The strongest there is: it has stolen the coordinator's link key and relays a coordinator that holds the token.
-  it("with the coordinator's own papers fails over the proof, which is of one connection only", async () => {
+  // The strongest case: the relay has the coordinator's link key and forwards a real coordinator that has the token.
+  it("with the coordinator's certificate fails the proof, which is bound to one TLS connection", async () => {
     const frames = await throughRelay(papersOfCoordinator(cluster));
     await expectRefused(/could not prove that it has the join token/);
     expect(frames.some((text) => text.includes('"enrolment.prove"'))).toBe(true);
@@ -290,8 +290,8 @@ describe('a man in the middle', () => {
   });
 });
 
-describe('somebody who answers as the agent without knowing the token', () => {
-  it("by echoing the coordinator's own proof gets no certificate, and the token stays good", async () => {
+describe('an impostor agent without the token', () => {
+  it("gets no certificate by echoing the coordinator's proof, and the token stays valid", async () => {
     const text = await tokenFor(node.name);
     const { request } = await requestOf(node.name);
     const heard: string[] = [];
@@ -322,8 +322,8 @@ describe('somebody who answers as the agent without knowing the token', () => {
   });
 });
 
-describe('a node that was enrolled before', () => {
-  it('keeps its identity while a new token waits, and changes it when the token is used', async () => {
+describe('an already enrolled node', () => {
+  it('keeps its identity until a new token is installed on it', async () => {
     await putToken(await tokenFor(node.name));
     await node.startAgent();
     await expectEnrolled();

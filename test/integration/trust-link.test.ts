@@ -1,6 +1,6 @@
 /**
- * The door of an enrolled agent: who gets in, who may call what, and what happens to messages that are none. The agent goes
- * on serving its coordinator through all of it.
+ * An enrolled agent's listener: authentication, authorization and malformed messages. The agent must keep serving its
+ * coordinator throughout.
  */
 import { readFileSync } from 'node:fs';
 import { connect as connectTcp } from 'node:net';
@@ -36,7 +36,7 @@ beforeAll(async () => {
   pidBefore = target.agentPid;
 });
 
-// Whatever was done to it: the same process still answers the one who may ask.
+// After every test, the same agent process must still answer the coordinator.
 afterEach(async () => {
   const link = await dial(papersOfCoordinator(cluster));
   expect(await ask(link, 'agent.hello', { coordinatorVersion: 'x' })).toMatchObject({
@@ -74,7 +74,7 @@ function ask(link: LinkChannel, method: string, params: unknown, id = nextId++):
   });
 }
 
-/** How the agent ends a link on which `text` was sent. */
+/** Sends `text` on a new link and returns the agent's close code. */
 async function closeAfter(text: string, frameBytesMax?: number): Promise<number> {
   const link = await dial(papersOfCoordinator(cluster), linkPaths.link, frameBytesMax);
   return new Promise((resolve) => {
@@ -98,7 +98,7 @@ async function refusal(
 }
 
 describe("another agent's certificate", () => {
-  it('may ask which address it comes from, and nothing that a coordinator may', async () => {
+  it('may call peer.whoami, but no coordinator-only method', async () => {
     const link = await dial(papersOfAgent(peer));
     expect(await ask(link, 'peer.whoami', {})).toMatchObject({ result: { sourceAddress: '127.0.0.1' } });
     const forbidden = Object.entries(agentMethods).filter(
@@ -118,7 +118,7 @@ describe("another agent's certificate", () => {
     );
   });
 
-  it('is no coordinator at the enrolment door either', async () => {
+  it('is refused at the enrolment endpoint', async () => {
     const link = await dial(papersOfAgent(peer), linkPaths.enrolment);
     const { error } = await ask(link, 'enrolment.prove', {
       cluster: 'test',
@@ -137,8 +137,8 @@ describe("another agent's certificate", () => {
   });
 });
 
-describe('a certificate of somebody else', () => {
-  it('that nobody vouches for is turned away with the reason', async () => {
+describe('a connection', () => {
+  it('with a certificate from an unknown CA is rejected with the reason', async () => {
     expect(await refusal(await throwAwayPapers())).toEqual({
       status: 401,
       message: expect.stringMatching(
@@ -147,7 +147,7 @@ describe('a certificate of somebody else', () => {
     });
   });
 
-  it('of a coordinator of the same cluster name with another CA is turned away', async () => {
+  it('from a coordinator with the same cluster name but another CA is rejected', async () => {
     const stateDir = join(cluster.dir, 'elsewhere');
     await cluster.must(['init', '-f', cluster.topologyFile], { stateDir });
     const read = (name: string) => readFileSync(join(stateDir, 'link', name), 'utf8');
@@ -155,37 +155,37 @@ describe('a certificate of somebody else', () => {
     expect((await refusal(papers)).status).toBe(401);
   });
 
-  it('of an etcd client of this very cluster gives no role: it is of another CA', async () => {
+  it("with this cluster's etcd client certificate is rejected, because its CA differs", async () => {
     const read = (name: string) => readFileSync(join(cluster.stateDir, 'admin', name), 'utf8');
     const papers = { certificate: read('etcd-client.pem'), key: read('etcd-client-key.pem') };
     expect((await refusal(papers)).status).toBe(401);
   });
 
-  it('finds nothing at other paths, even with the right papers', async () => {
+  it('that upgrades on another path gets 404, even with the coordinator certificate', async () => {
     expect((await refusal(papersOfCoordinator(cluster), '/metrics')).status).toBe(404);
   });
 });
 
 describe('a message', () => {
   it.each([
-    ['no JSON', 'hello'],
-    ['half a message', '{"jsonrpc":"2.0","id":1,"method":"agent.hello"'],
+    ['not JSON', 'hello'],
+    ['truncated JSON', '{"jsonrpc":"2.0","id":1,"method":"agent.hello"'],
     ['an empty frame', ''],
     ['a batch', '[{"jsonrpc":"2.0","id":1,"method":"peer.whoami","params":{}}]'],
     ['no id', '{"jsonrpc":"2.0","method":"peer.whoami","params":{}}'],
-    ['an id that is text', '{"jsonrpc":"2.0","id":"1","method":"peer.whoami","params":{}}'],
-    ['another version', '{"jsonrpc":"1.0","id":1,"method":"peer.whoami","params":{}}'],
-    ['an answer to nothing', '{"jsonrpc":"2.0","id":1,"result":{}}'],
-    ['a field too many', '{"jsonrpc":"2.0","id":1,"method":"peer.whoami","params":{},"as":"root"}'],
+    ['a string id', '{"jsonrpc":"2.0","id":"1","method":"peer.whoami","params":{}}'],
+    ['JSON-RPC 1.0', '{"jsonrpc":"1.0","id":1,"method":"peer.whoami","params":{}}'],
+    ['an unsolicited response', '{"jsonrpc":"2.0","id":1,"result":{}}'],
+    ['an unknown field', '{"jsonrpc":"2.0","id":1,"method":"peer.whoami","params":{},"as":"root"}'],
     [
-      'a method with the name of a novel',
+      'an overlong method name',
       JSON.stringify({ jsonrpc: '2.0', id: 1, method: 'x'.repeat(65), params: {} }),
     ],
-  ])('that is malformed (%s) ends the link', async (_what, text) => {
+  ])('that is malformed (%s) closes the link', async (_what, text) => {
     expect(await closeAfter(text)).toBe(closeCodes.malformed);
   });
 
-  it('that is larger than a frame may be ends the link before it is read', async () => {
+  it('that exceeds the frame size limit closes the link with code 1009', async () => {
     const big = JSON.stringify({
       jsonrpc: '2.0',
       id: 1,
@@ -196,7 +196,7 @@ describe('a message', () => {
     expect(await closeAfter(big, 2 * limits.frameBytesMax)).toBe(1009);
   });
 
-  it('that names an unknown method, or one of the language, is answered and the link goes on', async () => {
+  it('with an unknown method or an Object.prototype name gets an error, and the link stays open', async () => {
     const link = await dial(papersOfCoordinator(cluster));
     for (const method of ['exec', 'node.exec', 'constructor', '__proto__', 'toString', 'enrolment.prove']) {
       expect((await ask(link, method, {})).error, method).toMatchObject({
@@ -216,17 +216,14 @@ describe('a message', () => {
     ['pki.request', { key: { algo: 'rsa', size: 512 } }],
     ['preflight.begin', { dataDir: '/var/lib/../../etc', client: {}, peer: {}, nonce: '' }],
     ['node.observe', { verbose: true }],
-  ])(
-    'with bad parameters for %s is answered with what is wrong, and nothing happens',
-    async (method, params) => {
-      const link = await dial(papersOfCoordinator(cluster));
-      const { error } = await ask(link, method, params);
-      expect(error?.code).toBe(faultCodes.invalidParams);
-      expect(error?.message).toMatch(new RegExp(`^invalid parameters for ${method.replace('.', '\\.')}: `));
-      link.close(1000, '');
-      expect(target.etcdPid()).toBeUndefined();
-    },
-  );
+  ])('with invalid parameters for %s gets an error and starts nothing', async (method, params) => {
+    const link = await dial(papersOfCoordinator(cluster));
+    const { error } = await ask(link, method, params);
+    expect(error?.code).toBe(faultCodes.invalidParams);
+    expect(error?.message).toMatch(new RegExp(`^invalid parameters for ${method.replace('.', '\\.')}: `));
+    link.close(1000, '');
+    expect(target.etcdPid()).toBeUndefined();
+  });
 
   it('that starts etcd without a spec is refused', async () => {
     const link = await dial(papersOfCoordinator(cluster));
@@ -237,8 +234,8 @@ describe('a message', () => {
   });
 });
 
-describe('too much at once', () => {
-  it('of requests on one link is answered busy beyond the limit', async () => {
+describe('too many concurrent requests', () => {
+  it('on one link get a busy error beyond the limit', async () => {
     const link = await dial(papersOfCoordinator(cluster));
     const count = 3 * limits.requestsInFlightMax;
     const answers: Answer[] = [];
@@ -261,8 +258,8 @@ describe('too much at once', () => {
   });
 });
 
-describe('a caller that hangs up', () => {
-  it('at any moment of its arrival does not take the agent with it', async () => {
+describe('a caller that disconnects', () => {
+  it('at any point during connection setup does not crash the agent', async () => {
     const { certificate, key } = papersOfCoordinator(cluster);
     const upgrade = [
       `GET ${linkPaths.link} HTTP/1.1`,
@@ -306,15 +303,15 @@ describe('a caller that hangs up', () => {
     for (let round = 0; round < 10; round += 1)
       await Promise.all(Array.from({ length: 12 }, (_, index) => visit(index)));
     expect(target.agentLog()).not.toMatch(/TypeError|uncaught/i);
-    // Nobody is left listening where etcd will have to.
+    // No temporary listener may remain on etcd's peer port.
     await waitFor(
-      'the temporary listeners to go',
+      'the temporary listeners to close',
       async () => (await probeListen('127.0.0.1', target.ports.peer)).kind === 'free',
     );
   });
 });
 
-/** A client's frame is masked (RFC 6455 section 5.3); a mask of zeros leaves the text as it is. */
+/** Client frames must be masked (RFC 6455 section 5.3). An all-zero mask leaves the payload unchanged. */
 function frameOf(method: string, params: unknown): Buffer {
   const body = Buffer.from(JSON.stringify({ jsonrpc: '2.0', id: nextId++, method, params }));
   const length =

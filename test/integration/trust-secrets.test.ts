@@ -1,4 +1,4 @@
-/** A whole enrolment and bootstrap, and then a search for what must not be anywhere: keys and the secrets of tokens. */
+/** Runs a full enrolment and bootstrap, then searches for leaked private keys and token secrets. */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -53,7 +53,10 @@ function filesUnder(dir: string): string[] {
   });
 }
 
-/** Its text, byte by byte; undefined where it is larger, or not there any more: agents write and rename meanwhile. */
+/**
+ * Reads the file as Latin-1. Returns undefined if it exceeds `bytesMax` or has disappeared, because agents rename files
+ * concurrently.
+ */
 function textOf(file: string, bytesMax: number): string | undefined {
   const size = statSync(file, { throwIfNoEntry: false })?.size ?? Number.POSITIVE_INFINITY;
   if (size > bytesMax) return undefined;
@@ -66,12 +69,12 @@ function textOf(file: string, bytesMax: number): string | undefined {
 }
 
 describe('after an enrolment and a bootstrap', () => {
-  it('no log, no screen and no audit line holds a private key or the secret of a token', () => {
+  it('no log, command output or audit entry contains a private key or a token secret', () => {
     const texts = new Map([
       ...outcomes.map(({ stdout, stderr }, index) => [`output ${index}`, `${stdout}\n${stderr}`] as const),
       ...cluster.nodes.flatMap((node) => [
-        [`log of the agent of ${node.name}`, node.agentLog()] as const,
-        [`log of the etcd of ${node.name}`, node.read('agent', 'etcd.log') ?? ''] as const,
+        [`agent log on ${node.name}`, node.agentLog()] as const,
+        [`etcd log on ${node.name}`, node.read('agent', 'etcd.log') ?? ''] as const,
       ]),
       ['audit.jsonl', readFileSync(join(cluster.stateDir, 'audit.jsonl'), 'utf8')],
     ]);
@@ -79,7 +82,7 @@ describe('after an enrolment and a bootstrap', () => {
     for (const [where, text] of texts) {
       expect(text, where).not.toMatch(/PRIVATE KEY/);
       for (const secret of secrets)
-        expect(text.includes(secret), `${where} holds the secret of a token`).toBe(false);
+        expect(text.includes(secret), `${where} contains a token secret`).toBe(false);
     }
   });
 
@@ -97,14 +100,14 @@ describe('after an enrolment and a bootstrap', () => {
     rmSync(file);
   });
 
-  it('a used token is nowhere on any disk', () => {
+  it('no file contains a used token', () => {
     for (const file of filesUnder(cluster.dir)) {
       const text = textOf(file, 4_000_000);
       for (const secret of secrets) expect(text?.includes(secret) ?? false, file).toBe(false);
     }
   });
 
-  it('every private key is on one host only, and readable by its owner alone', () => {
+  it('every private key is on only one host and is readable only by its owner', () => {
     const holders = filesUnder(cluster.dir).filter((file) =>
       textOf(file, 1_000_000)?.includes('PRIVATE KEY'),
     );
@@ -123,7 +126,7 @@ describe('after an enrolment and a bootstrap', () => {
     );
   });
 
-  it('the state dir is 0700 throughout, and every file in it 0600', () => {
+  it('the state directory has mode 0700 on every directory and 0600 on every file', () => {
     for (const file of filesUnder(cluster.stateDir)) {
       expect((statSync(file).mode & 0o777).toString(8), file).toBe('600');
       expect((statSync(join(file, '..')).mode & 0o777).toString(8), join(file, '..')).toBe('700');
@@ -131,10 +134,10 @@ describe('after an enrolment and a bootstrap', () => {
   });
 });
 
-describe('on the wire', () => {
-  // A relay with the coordinator's own key reads along on a link that does not check whom it reached: all that an agent
-  // sends when it is asked for requests. The coordinator itself would not go through it.
-  it('go requests and certificates, and never a private key', async () => {
+describe('traffic on the agent link', () => {
+  // A relay with the coordinator's key records everything that an agent sends when asked for CSRs. The test client does
+  // not verify its peer; the real coordinator would refuse this relay.
+  it('contains CSRs but no private key', async () => {
     const other = await testCluster({ nodes: 1 });
     const only = other.nodes[0]!;
     await other.prepare();

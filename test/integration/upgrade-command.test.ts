@@ -1,4 +1,4 @@
-/** `coordinator upgrade`: members of a running cluster get the next versions of etcd from a file, one after the other, while clients write. */
+/** `coordinator upgrade` installs new etcd versions from a file, one member at a time, while clients write. */
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
@@ -16,7 +16,7 @@ import {
 import { askV2 } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
-/** As far as the set-up could get them. */
+/** Only the upgrade paths whose etcd versions are all installed. */
 const paths = (
   [
     ['3.5.37', '3.6.18', '3.7.5'],
@@ -54,7 +54,7 @@ describe.each(paths)('a cluster with etcd %s', (...path) => {
     return Promise.all(world.nodes.map(async (node) => (await world.status(node))?.version));
   }
 
-  test('is not upgraded past a minor version', async () => {
+  test('refuses an upgrade that skips a minor version', async () => {
     cluster.writeTopology(withFile(etcdArchive(cluster.dir, path[2])));
     await cluster.must(['apply', '-f', cluster.topologyFile]);
     const refused = await upgrade();
@@ -64,7 +64,7 @@ describe.each(paths)('a cluster with etcd %s', (...path) => {
   });
 
   test.skipIf(path[1] < '3.6')(
-    'keeps its etcd where the first member does not start with another one, and that member gets it back',
+    'rolls back the first member if it fails to start with the new version',
     async () => {
       cluster.writeTopology(withFile(brokenArchive(path[1])));
       await cluster.must(['apply', '-f', cluster.topologyFile]);
@@ -91,13 +91,13 @@ describe.each(paths)('a cluster with etcd %s', (...path) => {
     return tarOf(join(cluster.dir, 'broken.tar.gz'), cluster.dir, 'broken');
   }
 
-  test.skipIf(path[0] >= '3.4')('is not upgraded while clients keep keys by the API of etcd 2', async () => {
+  test.skipIf(path[0] >= '3.4')('refuses an upgrade while the v2 store has keys', async () => {
     const ask = (method: 'PUT' | 'DELETE', path: string) => askV2(cluster, world.nodes[0]!, method, path);
     expect(await ask('PUT', 'flannel/config')).toBe(201);
     cluster.writeTopology(withFile(etcdArchive(cluster.dir, path[1])));
     await cluster.must(['apply', '-f', cluster.topologyFile]);
     for (const path of ['flannel/config', 'flannel?dir=true']) {
-      // The directory stays when its last key goes, and etcd 3.6 would not start with it.
+      // The v2 directory remains after its last key is deleted, and etcd 3.6 would not start with it.
       const refused = await upgrade();
       expect(refused.code, describeOutcome(refused)).toBe(6);
       expect(refused.stderr).toContain('etcd0: found 1 key in the etcd v2 API, which 3.4 does not serve');
@@ -105,14 +105,14 @@ describe.each(paths)('a cluster with etcd %s', (...path) => {
     }
   });
 
-  test('gives an upgrade up half way', async () => {
+  test('rolls back a half-finished upgrade', async () => {
     await goesHalfWayTo(path[1], path[0]);
     await goesTo(path[0]);
   });
 
-  test.each(path.slice(1))('goes on with etcd %s, with no write lost', goesTo);
+  test.each(path.slice(1))('upgrades to etcd %s without losing a write', goesTo);
 
-  test.skipIf(path[2] >= '3.6')('does not go back to a minor version before 3.5', async () => {
+  test.skipIf(path[2] >= '3.6')('refuses a downgrade to a minor version before 3.5', async () => {
     cluster.writeTopology(withFile(etcdArchive(cluster.dir, path[1])));
     await cluster.must(['apply', '-f', cluster.topologyFile]);
     const refused = await upgrade();
@@ -120,18 +120,20 @@ describe.each(paths)('a cluster with etcd %s', (...path) => {
     expect(refused.stderr).toContain(`cannot downgrade from etcd ${path[2]} to ${path[1].slice(0, 3)}`);
   });
 
-  // Each time from the version after it.
+  // Each downgrade starts from the next higher version.
   for (const [at, version] of [path[1], path[0]].entries()) {
-    test.runIf(path[2] >= '3.6')(`turns round on its way back to etcd ${version}`, async () => {
+    test.runIf(path[2] >= '3.6')(`reverses a half-finished downgrade to etcd ${version}`, async () => {
       const former = path[2 - at]!;
       await goesHalfWayTo(version, former);
       await goesTo(former);
     });
 
-    test.skipIf(path[2] < '3.6')(`goes back to etcd ${version}, with no write lost`, () => goesTo(version));
+    test.skipIf(path[2] < '3.6')(`downgrades to etcd ${version} without losing a write`, () =>
+      goesTo(version),
+    );
   }
 
-  /** The command is killed after the first restart. */
+  /** Kills `upgrade` after the first member has restarted. */
   async function goesHalfWayTo(version: (typeof path)[number], from: string): Promise<void> {
     cluster.writeTopology(withFile(etcdArchive(cluster.dir, version)));
     await cluster.must(['apply', '-f', cluster.topologyFile]);

@@ -57,7 +57,7 @@ describe.runIf(has('3.4.23', '3.5.37'))('from etcd 3.4 to 3.5', () => {
     expect(world.cluster.etcdPids()).toEqual(pids);
   });
 
-  test('upgrade moves members forward that crash on etcdctl auth status', async () => {
+  test('upgrade completes on old members that crash after etcdctl auth status', async () => {
     await world.round(async () => {
       const env = { ...(await world.cluster.etcdctlVariables()), ETCDCTL_ENDPOINTS: node(0).clientURL };
       await runProgram(etcdBinaries('3.5.37').etcdctl, ['auth', 'status'], { env });
@@ -80,7 +80,7 @@ describe.runIf(has('3.5.16', '3.5.37', '3.6.18'))('from etcd 3.5 to 3.6 and back
     expectEnd(await upgrade('--dry-run'), 6, /etcd0: the member list .* is wrong/, '3.5.32');
   });
 
-  test('the advised patch release opens that gate', async () => {
+  test('installing the advised patch release unblocks the upgrade', async () => {
     await applyVersion('3.5.37');
     expectEnd(await upgrade('--yes'), 0);
     await applyVersion('3.6.18');

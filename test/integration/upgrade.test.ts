@@ -1,6 +1,6 @@
 /**
- * etcd upgraded under the product, one member after the other, by whatever exchanges the program: snapshots of every moment can be
- * tried and restored, nobody is told to go back, and each member's etcd.conf is the one for its etcd.
+ * etcd is upgraded externally, one member at a time, by replacing its binary. Snapshots from every stage can be
+ * verified and restored, no downgrade is advised, and each etcd.conf matches its member's version.
  */
 import { mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,10 +18,10 @@ import {
 import { askV2 } from '../worlds/loopback/etcd-access.js';
 
 const from = '3.4.23';
-/** As far as the set-up could get them. */
+/** Only the versions that are installed. */
 const path = (['3.5.30', '3.6.18', '3.7.5'] as const).filter((version) => etcdVersions.includes(version));
 
-describe('a cluster that began with etcd 3.4', () => {
+describe('a cluster bootstrapped with etcd 3.4', () => {
   let cluster: TestCluster;
 
   beforeAll(async () => {
@@ -32,7 +32,7 @@ describe('a cluster that began with etcd 3.4', () => {
     return () => cluster.close();
   });
 
-  test.each(path)('goes on as one with etcd %s', async (version) => {
+  test.each(path)('stays manageable through an external upgrade to etcd %s', async (version) => {
     const [first, ...others] = cluster.nodes as [TestNode, ...TestNode[]];
     await refusesToRestart(first, version);
     await upgrade(first, version);
@@ -50,13 +50,13 @@ describe('a cluster that began with etcd 3.4', () => {
     expect((cluster.record() as unknown as { etcdVersion: string }).etcdVersion).toBe(version);
     for (const node of cluster.nodes) {
       const conf = node.read('etc', 'etcd.conf')!;
-      // Only 3.4 has to be asked for it.
+      // Only etcd 3.4 needs pre-vote to be enabled explicitly.
       expect(conf).not.toContain('ETCD_PRE_VOTE');
       expect(conf.includes('ETCD_FEATURE_GATES'), conf).toBe(version >= '3.6');
     }
   });
 
-  /** A restart would begin the upgrade without its checks. */
+  /** A restart would start the upgrade without its safety checks. */
   async function refusesToRestart(node: TestNode, version: string): Promise<void> {
     install(node, version);
     for (const command of [
@@ -81,7 +81,7 @@ describe('a cluster that began with etcd 3.4', () => {
     return file;
   }
 
-  /** The program is exchanged, and etcd restarted, as a package manager does it. */
+  /** Replaces the binary and restarts etcd, as a package manager would. */
   async function upgrade(node: TestNode, version: string): Promise<void> {
     install(node, version);
     await node.killEtcd();
@@ -96,7 +96,7 @@ describe('a cluster that began with etcd 3.4', () => {
 const all = ['3.3.25', '3.4.23', '3.5.37', '3.6.18', '3.7.5'] as const;
 
 test.skipIf(!all.every((version) => etcdVersions.includes(version)))(
-  'coordinator upgrade takes what the package manager has installed, also after clients used the API of etcd 2',
+  'upgrade uses the binaries that a package manager installed, even after v2 API use',
   async () => {
     const cluster = await testCluster({ version: all[0], nodes: 1 });
     onTestFinished(() => cluster.close());
@@ -116,13 +116,13 @@ test.skipIf(!all.every((version) => etcdVersions.includes(version)))(
       );
       expect(outcome.code, describeOutcome(outcome)).toBe(0);
       expect((cluster.record() as unknown as { etcdVersion: string }).etcdVersion).toBe(version);
-      // It is in the log until etcd 3.6 has to read that.
+      // The v2 requests stay in the raft log until the upgrade to etcd 3.6, which would have to replay them.
       expect(outcome.stderr.includes('Truncate the raft logs')).toBe(version === '3.6.18');
     }
   },
 );
 
-/** Where agent.yaml names it, with the programs that come with it. */
+/** Links etcd and its tools into the directory that agent.yaml names. */
 function install(node: TestNode, version: string): void {
   const directory = join(node.dir, 'programs');
   mkdirSync(directory, { recursive: true });

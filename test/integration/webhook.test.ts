@@ -143,7 +143,7 @@ test('a rolling restart sends nothing, even if a member is down for longer than 
   expect(receiver.messages).toEqual([]);
 });
 
-test('a lost quorum is reported under one key, and so is its end, also by a restarted agent', async () => {
+test('a lost quorum fires and resolves under one key, even across an agent restart', async () => {
   const [first, second, third] = nodes();
   // Their agents cannot restart the hung members, because they are not running.
   await Promise.all([second.endAgent(), third.endAgent()]);
