@@ -52,7 +52,7 @@ await runScript(async () => {
   const { maintenancePlants } = await import(join(worlds, 'maintenance-plants.js'));
   const plantNames = Object.keys({ ...plants, ...changePlants, ...maintenancePlants });
   const { maintenanceSeed, operatedBy } = await import(join(worlds, 'run-seed.js'));
-  const { tellFailure } = await import(join(worlds, 'tell-failure.js'));
+  const { describeFailure } = await import(join(worlds, 'describe-failure.js'));
   if (values.plant !== undefined && !plantNames.includes(values.plant))
     throw new Failure({
       what: `there is no planted bug "${values.plant}"`,
@@ -89,7 +89,7 @@ await runScript(async () => {
       if (result.failures.length === 0) passed += 1;
       else {
         failed.push(result);
-        console.log(`\n${tellFailure(result, values.verbose ? Number.POSITIVE_INFINITY : logLinesMax)}`);
+        console.log(`\n${describeFailure(result, values.verbose ? Number.POSITIVE_INFINITY : logLinesMax)}`);
       }
       progress(passed + failed.length, jobs.length, failed.length);
     },

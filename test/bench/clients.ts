@@ -4,7 +4,7 @@
  */
 import { parseArgs } from 'node:util';
 import { operations } from './support/client-operations.js';
-import { LoadedCluster, leases, type Noticed, ttlSeconds } from './support/loaded-cluster.js';
+import { type ClientImpact, LoadedCluster, leases, ttlSeconds } from './support/loaded-cluster.js';
 
 const usage = `npm run bench -- clients [options]
   --keys N          number of 1 KB keys (600000)
@@ -16,7 +16,7 @@ const options = readOptions();
 process.once('SIGINT', () => process.exit(130));
 const loaded = await LoadedCluster.create(options.keys);
 const etcd = loaded.cluster.binaries.version;
-const results: (Noticed & { readonly name: string })[] = [];
+const results: (ClientImpact & { readonly name: string })[] = [];
 try {
   process.stderr.write(`writing ${options.keys} keys\n`);
   await loaded.start();

@@ -79,7 +79,7 @@ async function runFloor(credentials: Credentials): Promise<number> {
       const reader = connectReader(connection, openReconnectingGrpc);
       const { leader, memberId } = await reader.status().finally(() => reader.close());
       const pid = node.etcdPid()!;
-      await node.endAgent('SIGTERM');
+      await node.terminateAgent('SIGTERM');
       return { node, connection, pid, env: environmentOf(pid), leads: leader === memberId };
     }),
   );

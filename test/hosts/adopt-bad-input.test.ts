@@ -3,15 +3,15 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { until } from './lab/commands.js';
 import type { Host } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { story } from './lab/story.js';
 import { Adoption } from './layouts/adoption.js';
 import { inspectAndInit, installAgents, withoutAgent } from './layouts/agents.js';
 import { debian } from './layouts/debian.js';
 import { endpointsHealthy, etcdctl, mustEtcdctl } from './layouts/layout.js';
 import * as scenario from './layouts/scenario.js';
 
-await story(withoutAgent, refuseBadInput);
+await hostSuite(withoutAgent, refuseBadInput);
 
 function refuseBadInput(lab: Lab): void {
   const [, second, third] = lab.hosts as [Host, Host, Host];

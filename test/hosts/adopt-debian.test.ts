@@ -3,16 +3,16 @@ import { readFileSync } from 'node:fs';
 import { afterEach, expect, test } from 'vitest';
 import { until } from './lab/commands.js';
 import { fromCheckout, type Host } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { patroniFile, sql, startPatroni } from './lab/patroni.js';
-import { story } from './lab/story.js';
 import { Adoption } from './layouts/adoption.js';
 import { withoutAgent } from './layouts/agents.js';
 import { debian } from './layouts/debian.js';
 import { copyToHost, etcdctl, mustEtcdctl } from './layouts/layout.js';
 import * as scenario from './layouts/scenario.js';
 
-await story(withoutAgent, adoptDebian, {
+await hostSuite(withoutAgent, adoptDebian, {
   equip: (name) => (name === 'etcd0' ? { ...fromCheckout, layers: ['patroni'] } : fromCheckout),
 });
 

@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
 import type { Host } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { story } from './lab/story.js';
 import { Adoption } from './layouts/adoption.js';
 import { topologyFile, withoutAgent } from './layouts/agents.js';
 import { installKubeadm, kubeadm, kubeadmPhase } from './layouts/kubeadm.js';
@@ -12,7 +12,7 @@ import { survivesPowerCut } from './layouts/power-cut.js';
 import * as scenario from './layouts/scenario.js';
 
 if (!installKubeadm()) test.skip('adoption from kubeadm (not run here: kubeadm cannot be installed)');
-else await story(withoutAgent, adoptKubeadm);
+else await hostSuite(withoutAgent, adoptKubeadm);
 
 function adoptKubeadm(lab: Lab): void {
   const [first, second, third] = lab.hosts as [Host, Host, Host];

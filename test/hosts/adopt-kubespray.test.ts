@@ -1,8 +1,8 @@
 /** Adopts Kubespray's cluster despite a power cut, and then runs ordinary commands on it. */
 import { expect, test } from 'vitest';
 import type { Host } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { story } from './lab/story.js';
 import { Adoption } from './layouts/adoption.js';
 import { withoutAgent } from './layouts/agents.js';
 import { kubespray } from './layouts/kubespray.js';
@@ -11,7 +11,7 @@ import { survivesPowerCut } from './layouts/power-cut.js';
 import * as scenario from './layouts/scenario.js';
 import { Writer } from './layouts/writer.js';
 
-await story(withoutAgent, adoptKubespray);
+await hostSuite(withoutAgent, adoptKubespray);
 
 function adoptKubespray(lab: Lab): void {
   const [first, second, third] = lab.hosts as [Host, Host, Host];

@@ -4,8 +4,8 @@ import { readCertificate, splitCertificates } from '@etcd-agent/pki';
 import { expect, test } from 'vitest';
 import { until } from './lab/commands.js';
 import type { Host } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { story } from './lab/story.js';
 import { Adoption, adoptedFile } from './layouts/adoption.js';
 import { withoutAgent } from './layouts/agents.js';
 import { etcdctl, onAll } from './layouts/layout.js';
@@ -13,7 +13,7 @@ import { acceptedAsPeer } from './layouts/peer-access.js';
 import { runbook } from './layouts/runbook.js';
 import * as scenario from './layouts/scenario.js';
 
-await story(withoutAgent, adoptWithoutCaKey);
+await hostSuite(withoutAgent, adoptWithoutCaKey);
 
 function adoptWithoutCaKey(lab: Lab): void {
   const [first, second, third] = lab.hosts as [Host, Host, Host];

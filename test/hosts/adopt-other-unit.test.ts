@@ -3,16 +3,16 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Host } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { runDir } from './lab/places.js';
-import { story } from './lab/story.js';
+import { runDir } from './lab/paths.js';
 import { adoptOptions, inspectAndInit, installAgents, withoutAgent } from './layouts/agents.js';
 import { footprint } from './layouts/footprint.js';
 import { kubespray } from './layouts/kubespray.js';
 import { endpointsHealthy, type ForeignCluster, onAll } from './layouts/layout.js';
 import { Writer } from './layouts/writer.js';
 
-await story(withoutAgent, adoptOtherUnit);
+await hostSuite(withoutAgent, adoptOtherUnit);
 
 function adoptOtherUnit(lab: Lab): void {
   // Kubespray numbers its members from 1.

@@ -1,15 +1,15 @@
 /** Adopts Pigsty's cluster without its CA key, while an application logs in through the JSON gateway. */
 import { expect, test } from 'vitest';
 import type { Host } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { story } from './lab/story.js';
 import { Adoption } from './layouts/adoption.js';
 import { withoutAgent } from './layouts/agents.js';
 import { etcdctl, mustEtcdctl } from './layouts/layout.js';
 import { pigsty } from './layouts/pigsty.js';
 import * as scenario from './layouts/scenario.js';
 
-await story(withoutAgent, adoptPigsty);
+await hostSuite(withoutAgent, adoptPigsty);
 
 function adoptPigsty(lab: Lab): void {
   const [first, , third] = lab.hosts as [Host, Host, Host];

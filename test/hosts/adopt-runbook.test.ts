@@ -4,11 +4,11 @@ import { basename, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
 import type { Host } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { patient } from './lab/packages.js';
-import { checkout } from './lab/places.js';
+import { runSlow } from './lab/packages.js';
+import { checkout } from './lab/paths.js';
 import { equipOperator, replay } from './lab/replay.js';
-import { story } from './lab/story.js';
 import { Adoption, commandMsMax } from './layouts/adoption.js';
 import { withoutAgent } from './layouts/agents.js';
 import { acceptedAsPeer } from './layouts/peer-access.js';
@@ -20,7 +20,7 @@ const lines = /\n\n((?: {4}.*\n)+)/.exec(page)![1]!.replace(/\\\n/g, '').trim().
 const exported = lines.filter((line) => line.startsWith('export '));
 const commands = lines.filter((line) => !exported.includes(line));
 
-await story(withoutAgent, adoptRunbook, { equip: () => ({ layers: [], checkout: 'no' }) });
+await hostSuite(withoutAgent, adoptRunbook, { equip: () => ({ layers: [], checkout: 'no' }) });
 
 function adoptRunbook(lab: Lab): void {
   const [first, second, third] = lab.hosts as [Host, Host, Host];
@@ -45,7 +45,7 @@ function adoptRunbook(lab: Lab): void {
       async prepare() {
         expect(commands).toHaveLength(5);
         await equipOperator(lab, first);
-        await patient(first, 'sh', '-c', 'dpkg -i /root/etcd-coordinator_*.deb');
+        await runSlow(first, 'sh', '-c', 'dpkg -i /root/etcd-coordinator_*.deb');
       },
       async install() {
         await type('adopt inspect');

@@ -5,7 +5,7 @@
  */
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { expectEnd } from '../support/index.js';
+import { expectExit } from '../support/index.js';
 import { Chroot, whyNoChroot } from '../worlds/userland/chroot.js';
 import { arm64, installArm64 } from '../worlds/userland/parts.js';
 import { arm64Packages } from './lab/packages.js';
@@ -44,7 +44,7 @@ else
     emulate(chroot, '/usr/lib/etcd-coordinator/bin/node');
     emulate(chroot, '/usr/bin/etcd', upstreamCheck);
 
-    expectEnd(await chroot.run(script, runMsMax), 0);
+    expectExit(await chroot.run(script, runMsMax), 0);
     const [before, after] = [memberIds(chroot, 'before'), memberIds(chroot, 'after')];
     expect(after).toHaveLength(3);
     expect(after.filter((id) => !before.includes(id))).toHaveLength(1);

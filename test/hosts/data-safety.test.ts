@@ -7,30 +7,30 @@ import { copyFileSync, existsSync, readdirSync, readFileSync, rmSync, writeFileS
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, test } from 'vitest';
 import { namesIn } from '../support/names-in.js';
-import { impatient, told } from '../worlds/hosts/hosts-world.js';
+import { fastHealing, logProgress } from '../worlds/hosts/hosts-world.js';
 import { Application } from './lab/application.js';
 import { type Output, until } from './lab/commands.js';
 import { fromPackage, type Host } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { enrol, eventsSince, initialise, listening, whole } from './lab/operator.js';
-import { checkout, type HostName, runDir } from './lab/places.js';
-import { another, expectRefused, mainPid, property } from './lab/services.js';
-import { story } from './lab/story.js';
+import { enrol, eventsSince, initialise, waitForAgentPort, waitForHealthyCluster } from './lab/operator.js';
+import { checkout, type HostName, runDir } from './lab/paths.js';
+import { expectRefused, mainPid, property, waitForNewPid } from './lab/services.js';
 
 const dataDir = '/var/lib/etcd/default.etcd';
 const snapshots = '/var/lib/etcd-agent/snapshots';
 const confirmed = ['--yes', '--confirm', 'etcd-cluster'];
 const partMsMax = 120_000;
 
-await story(
+await hostSuite(
   // Restoring a snapshot needs etcdctl, which Debian ships in etcd-client and not in etcd-server.
   (host) =>
     copyFileSync(join(checkout, '.cache', 'etcd', '3.4.23', 'etcdctl'), host.path('/usr/bin/etcdctl')),
-  tell,
+  defineTests,
   { equip: () => fromPackage },
 );
 
-function tell(lab: Lab): void {
+function defineTests(lab: Lab): void {
   const [etcd0, etcd1, etcd2] = [lab.host('etcd0'), lab.host('etcd1'), lab.host('etcd2')];
   const file = join(runDir, 'saved.db');
   let application: Application | undefined;
@@ -63,27 +63,27 @@ function tell(lab: Lab): void {
   const reboot = async (hosts: readonly Host[]) => {
     await Promise.all(hosts.map((host) => host.powerCut()));
     await Promise.all(hosts.map((host) => host.boot()));
-    for (const host of hosts) await listening(host);
+    for (const host of hosts) await waitForAgentPort(host);
   };
 
   /** Runs the command, and cuts the host's power while its new data directory is being created. */
-  async function cutShort(host: Host, ...args: string[]): Promise<void> {
+  async function interruptWithPowerCut(host: Host, ...args: string[]): Promise<void> {
     const running = lab.coordinator(args);
-    await Promise.race([whilePlacing(host), running.then(tooEarly)]);
+    await Promise.race([waitForRestoreDir(host), running.then(throwExitedEarly)]);
     await host.powerCut();
     const { code, stderr } = await running;
     expect(code, stderr).not.toBe(0);
     expect(stderr).toContain(`coordinator ${args[0]} --resume`);
     await host.boot();
-    await listening(host);
+    await waitForAgentPort(host);
     expect(await property(host, 'etcd', 'ActiveState')).toBe('inactive');
   }
 
   test('three agents bootstrap a cluster', async () => {
     await Promise.all(lab.hosts.map((host) => host.must('systemctl', 'enable', '--now', 'etcd-agent')));
-    await initialise(lab, impatient);
+    await initialise(lab, fastHealing);
     for (const host of lab.hosts) {
-      await listening(host);
+      await waitForAgentPort(host);
       await enrol(lab, host);
     }
     await coordinator(0, 'bootstrap', '--yes');
@@ -100,7 +100,7 @@ function tell(lab: Lab): void {
         return found.length > 1 ? { value: found } : { notYet: `${found.map(({ name }) => name)}` };
       });
       expect(await Promise.all(lab.hosts.map((host) => mainPid(host, 'etcd-agent')))).toEqual(agents);
-      expect(await turns(atMs), 'overlapping or failed snapshots').toMatchObject({
+      expect(await snapshotProblems(atMs), 'overlapping or failed snapshots').toMatchObject({
         overlaps: [],
         failed: [],
       });
@@ -118,14 +118,14 @@ function tell(lab: Lab): void {
       });
       const killed = await mainPid(host, 'etcd-agent');
       await host.must('systemctl', 'kill', '--signal=KILL', '--kill-whom=main', 'etcd-agent');
-      await another(host, 'etcd-agent', killed);
+      await waitForNewPid(host, 'etcd-agent', killed);
       await until('the test restore directory is removed', 30_000, async () => {
         const left = existsSync(host.path(`${snapshots}/trial`));
         return left ? { notYet: 'it still exists' } : { value: undefined };
       });
-      await listening(host);
+      await waitForAgentPort(host);
       await apply('6h');
-      await atRest();
+      await waitForIdleAgents();
       expect(await property(host, 'etcd-agent', 'NRestarts')).toBe('1');
       for (const each of lab.hosts.filter(hasVerified)) {
         const names = (await each.must('ls', '-A', snapshots)).split('\n');
@@ -138,7 +138,7 @@ function tell(lab: Lab): void {
     });
 
     /** Waits until each agent is the only process in its control group. */
-    async function atRest(): Promise<void> {
+    async function waitForIdleAgents(): Promise<void> {
       for (const host of lab.hosts)
         await until(`the agent on ${host.name} has no child process`, 30_000, async () => {
           const pids = await host.must('cat', '/sys/fs/cgroup/system.slice/etcd-agent.service/cgroup.procs');
@@ -147,7 +147,7 @@ function tell(lab: Lab): void {
         });
     }
 
-    async function turns(sinceMs: number) {
+    async function snapshotProblems(sinceMs: number) {
       const events = (await eventsSince(lab, sinceMs)).filter(({ rule }) => rule === 'snapshot');
       const overlaps: unknown[] = [];
       let taking: string | undefined;
@@ -197,7 +197,7 @@ function tell(lab: Lab): void {
       expect(await property(etcd1, 'etcd', 'MainPID')).toBe('0');
       await reboot([etcd1]);
       await interrupted;
-      await whole(lab);
+      await waitForHealthyCluster(lab);
 
       expect((await coordinator(0, 'defrag', etcd1.name)).stdout).toContain('offline');
       expect(await etcd1.must('stat', '-c', '%a %U:%G', `${dataDir}/member/snap/db`)).toBe('600 etcd:etcd');
@@ -214,7 +214,7 @@ function tell(lab: Lab): void {
       await coordinator(0, 'snapshot', 'save', file);
       await etcdctl(etcd0, 'put', 'app/a', 'later');
       await etcdctl(etcd0, 'put', 'app/z', 'later');
-      await cutShort(etcd1, 'restore', file, ...confirmed);
+      await interruptWithPowerCut(etcd1, 'restore', file, ...confirmed);
       await coordinator(0, 'restore', '--resume');
       expect(await keys()).toBe('app/a kept');
     });
@@ -225,10 +225,10 @@ function tell(lab: Lab): void {
         expect(await host.must('stat', '-c', '%a %U:%G', dataDir)).toBe('700 etcd:etcd');
         expect(await host.must('find', dataDir, '!', '-user', 'etcd')).toBe('');
         expect(await host.must('ls', '-A', dataDir)).toBe('member');
-        expect(await aside(host)).toHaveLength(1);
+        expect(await quarantinedDirs(host)).toHaveLength(1);
       }
       await reboot(lab.hosts);
-      await whole(lab);
+      await waitForHealthyCluster(lab);
       expect(await keys()).toBe('app/a kept');
     });
 
@@ -243,7 +243,7 @@ function tell(lab: Lab): void {
       await etcdctl(etcd0, 'put', 'app/z', 'of the new cluster');
       const atMs = Date.now();
       await etcd2.boot();
-      await recorded(etcd2, atMs, 'waiting for the coordinator');
+      await waitForEvent(etcd2, atMs, 'waiting for the coordinator');
       expect((await coordinator(0, 'explain', 'etcd2')).stdout).toContain('waiting for the coordinator');
       // Long enough for any start in progress to take effect.
       await sleep(3_000);
@@ -253,8 +253,8 @@ function tell(lab: Lab): void {
       );
       await expectRefused(etcd2);
       await coordinator(0, 'restore', '--resume');
-      await recorded(etcd2, atMs, 'finishRepair');
-      await whole(lab);
+      await waitForEvent(etcd2, atMs, 'finishRepair');
+      await waitForHealthyCluster(lab);
       expect(await keys()).toBe('app/a kept app/z of the new cluster');
       const repairs = (await eventsSince(lab, atMs)).filter(
         ({ node, rule }) => node === 'etcd2' && rule === 'rejoinFormer',
@@ -267,9 +267,9 @@ function tell(lab: Lab): void {
     let cutMs = 0;
 
     test('token --replace and recover are refused until the reinstalled host is given up', async () => {
-      const ids = await whole(lab);
+      const ids = await waitForHealthyCluster(lab);
       application = new Application(lab, { pauseMs: 250 });
-      for (const host of lab.hosts) await application.writesThrough(host, 0, 60_000);
+      for (const host of lab.hosts) await application.waitForWrite(host, 0, 60_000);
       const writtenMs = Date.now();
       // The agent persists its last served read every ten seconds, so that it survives a power cut.
       await until('etcd0 records a read after the writes', 30_000, async () => {
@@ -284,7 +284,7 @@ function tell(lab: Lab): void {
       rmSync(etcd2.path(dataDir), { recursive: true });
       await Promise.all(lab.hosts.map((host) => host.boot()));
       await etcd1.must('systemctl', 'enable', '--now', 'etcd-agent');
-      for (const host of lab.hosts) await listening(host);
+      for (const host of lab.hosts) await waitForAgentPort(host);
       const token = await coordinator(5, 'token', 'etcd1', '--replace');
       expect(token.stderr).toMatch(/coordinator --state \S+ recover --give-up etcd1/);
       const refused = await coordinator(6, 'recover', ...confirmed);
@@ -304,25 +304,27 @@ function tell(lab: Lab): void {
       ]);
       const before = Date.parse(plan.losses.kept.before);
       expect(before).toBeLessThan(cutMs);
-      await cutShort(etcd0, ...recover, ...confirmed);
+      await interruptWithPowerCut(etcd0, ...recover, ...confirmed);
       await coordinator(3, 'recover', '--resume');
       await enrol(lab, etcd1, { replace: true });
       await coordinator(0, 'bootstrap', '--yes');
-      await whole(lab);
-      const owed = application!.acknowledgedBefore(before);
-      expect(owed.length).toBeGreaterThanOrEqual(lab.hosts.length);
-      told(`recover: all ${owed.length} writes from before ${plan.losses.kept.before} are kept`);
+      await waitForHealthyCluster(lab);
+      const expectedKeys = application!.acknowledgedBefore(before);
+      expect(expectedKeys.length).toBeGreaterThanOrEqual(lab.hosts.length);
+      logProgress(
+        `recover: all ${expectedKeys.length} writes from before ${plan.losses.kept.before} are kept`,
+      );
       const sinceMs = performance.now();
       for (const host of lab.hosts) {
-        await application!.writesThrough(host, sinceMs, 60_000);
-        const there = new Set(await application!.answer('keys', host));
-        expect(owed.filter((key) => !there.has(key))).toEqual([]);
+        await application!.waitForWrite(host, sinceMs, 60_000);
+        const storedKeys = new Set(await application!.answer('keys', host));
+        expect(expectedKeys.filter((key) => !storedKeys.has(key))).toEqual([]);
       }
     });
   });
 
   test('no agent logged a permission error from its sandbox', async () => {
-    for (const host of lab.hosts) await nothingDenied(host);
+    for (const host of lab.hosts) await expectNoDenials(host);
   });
 }
 
@@ -337,7 +339,7 @@ function hasVerified(host: Host): boolean {
  * Waits until the host's agent has recorded an event that contains `text`. Polls the disk, which is cheaper than the
  * CLI.
  */
-async function recorded(host: Host, sinceMs: number, words: string): Promise<void> {
+async function waitForEvent(host: Host, sinceMs: number, words: string): Promise<void> {
   await until(`${host.name} records: ${words}`, 60_000, async () => {
     const directory = host.path('/var/lib/etcd-agent');
     const names = readdirSync(directory).filter((name) => name.startsWith('events'));
@@ -359,33 +361,33 @@ async function list(lab: Lab): Promise<Listed[]> {
 }
 
 function etcdctl(host: Host, ...args: string[]): Promise<string> {
-  const papers = ['--cacert=etcd-root-ca.pem', '--cert=etcd.pem', '--key=etcd-key.pem'];
+  const tlsFiles = ['--cacert=etcd-root-ca.pem', '--cert=etcd.pem', '--key=etcd-key.pem'];
   const words = ['-C', '/etc/etcd', 'ETCDCTL_API=3', 'etcdctl', `--endpoints=https://${host.address}:2379`];
   // etcdctl's defaults are 2 s and 5 s.
-  const patient = ['--dial-timeout=20s', '--command-timeout=60s'];
-  return host.must('env', ...words, ...papers, ...patient, ...args);
+  const timeoutFlags = ['--dial-timeout=20s', '--command-timeout=60s'];
+  return host.must('env', ...words, ...tlsFiles, ...timeoutFlags, ...args);
 }
 
-async function aside(host: Host): Promise<string[]> {
+async function quarantinedDirs(host: Host): Promise<string[]> {
   return readdirSync(host.path('/var/lib/etcd')).filter((name) =>
     name.startsWith('default.etcd.quarantine-'),
   );
 }
 
 /** Resolves as soon as a restore starts to create a data directory on the host. */
-async function whilePlacing(host: Host): Promise<void> {
+async function waitForRestoreDir(host: Host): Promise<void> {
   for (const untilMs = performance.now() + partMsMax; performance.now() < untilMs; await sleep(5)) {
     if (namesIn(host.path(dataDir)).some((name) => name.startsWith('.restore-'))) return;
   }
   throw new Error(`no data directory was created on ${host.name}`);
 }
 
-function tooEarly({ stdout, stderr }: Output): never {
+function throwExitedEarly({ stdout, stderr }: Output): never {
   throw new Error(`the command exited before it created a data directory:\n${stdout}\n${stderr}`);
 }
 
 /** A sandbox denial appears in the journal as one of these errors. */
-async function nothingDenied(host: Host): Promise<void> {
+async function expectNoDenials(host: Host): Promise<void> {
   const log = await host.must('journalctl', '-u', 'etcd-agent', '-o', 'cat', '--no-pager');
   const denied = /\bE(PERM|ACCES|ROFS)\b|[Pp]ermission denied|[Oo]peration not permitted|[Rr]ead-only file/;
   expect(log.split('\n').filter((line) => denied.test(line))).toEqual([]);

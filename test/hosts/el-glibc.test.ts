@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, realpathSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { expectEnd } from '../support/index.js';
+import { expectExit } from '../support/index.js';
 import { Chroot, whyNoChroot } from '../worlds/userland/chroot.js';
 import { busybox, elReleases } from '../worlds/userland/parts.js';
 import { agentPackage, coordinatorRpm } from './lab/packages.js';
@@ -38,7 +38,7 @@ for (const { release, glibc, libraries } of elReleases) {
       expect((await chroot.run('/lib64/libc.so.6', demoMsMax)).stdout).toContain(`version ${glibc}`);
 
       const demo = await chroot.run('coordinator playground demo --etcd /bin/etcd -o json', demoMsMax);
-      expectEnd(demo, 0);
+      expectExit(demo, 0);
       const { fault, writes } = JSON.parse(demo.stdout) as Demo;
       expect(fault.memberAfter).not.toBe(fault.memberBefore);
       expect(writes.acknowledged).toBeGreaterThan(0);

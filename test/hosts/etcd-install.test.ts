@@ -7,13 +7,13 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { type Archive, etcdArchive } from '../support/etcd-archive.js';
 import { until } from './lab/commands.js';
-import { etcdPackages, giveRepository, leftEnabled, withoutEtcd } from './lab/etcd-packages.js';
-import { etcdWanted, installEtcd } from './lab/etcd-wanted.js';
+import { etcdPackages, leaveUnitEnabled, useLocalRepository, withoutEtcd } from './lab/etcd-packages.js';
+import { installEtcd, setEtcdSource } from './lab/etcd-source.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { check, enrol, healthy, initialise, listening, unitOf } from './lab/operator.js';
-import { checkout, hostNames, runDir } from './lab/places.js';
+import { check, enrol, healthy, initialise, unitOf, waitForAgentPort } from './lab/operator.js';
+import { checkout, hostNames, runDir } from './lab/paths.js';
 import { asExpected, mainPid, property } from './lab/services.js';
-import { story } from './lab/story.js';
 
 const agentUnit = readFileSync(join(checkout, 'agent', 'systemd', 'etcd-agent.service'), 'utf8');
 const centosUnit = readFileSync(join(import.meta.dirname, 'testdata', 'centos7-etcd.service'), 'utf8');
@@ -37,21 +37,21 @@ const etcds = '/usr/local/lib/etcd-agent/etcd';
 const slowHook = '/etc/apt/apt.conf.d/99-slow';
 const record = '/var/lib/etcd-agent/package-install.json';
 
-await story((host) => {
+await hostSuite((host) => {
   withoutEtcd(host);
   host.write('/etc/apt/sources.list', '');
   host.write('/etc/systemd/system/etcd-agent.service', agentUnit);
   // A persistent journal shows what ran before a power cut.
   mkdirSync(host.path('/var/log/journal'), { recursive: true });
   if (host.name === 'etcd0') {
-    giveRepository(host, etcdPackages());
-    leftEnabled(host);
+    useLocalRepository(host, etcdPackages());
+    leaveUnitEnabled(host);
   }
   if (host.name === 'etcd1') host.write('/etc/systemd/system/etcd.service', oldUnit);
   if (host.name === 'etcd2') host.write('/etc/systemd/system/etcd.service', centosUnit);
-}, tell);
+}, defineTests);
 
-function tell(lab: Lab): void {
+function defineTests(lab: Lab): void {
   const [etcd0, etcd1, etcd2] = [lab.host('etcd0'), lab.host('etcd1'), lab.host('etcd2')];
   let archive: Archive;
 
@@ -61,14 +61,14 @@ function tell(lab: Lab): void {
       expect((await host.run('id', 'etcd')).code).toBe(1);
       expect((await host.run('test', '-e', '/usr/bin/etcd')).code).toBe(1);
       await host.must('systemctl', 'enable', '--now', 'etcd-agent');
-      await listening(host);
+      await waitForAgentPort(host);
       await enrol(lab, host);
     }
   });
 
   describe('installation from a package', () => {
     test('check names the packages and the package manager, and reports conflicting units', async () => {
-      await etcdWanted(lab, '{ from: package }');
+      await setEtcdSource(lab, '{ from: package }');
       const { findings } = await check(lab);
       const messages = findings.filter((finding) => /^etcd(-install)?$/.test(finding.check));
       expect(messages.map(({ node, check, result }) => `${node} ${check} ${result}`)).toEqual([
@@ -99,7 +99,7 @@ function tell(lab: Lab): void {
       expect(stderr).toContain('from: file');
       expect(await property(etcd0, 'etcd.service', 'LoadState')).toBe('not-found');
       expect((await etcd0.run('test', '-e', record)).code).toBe(1);
-      giveRepository(etcd0, etcdPackages());
+      useLocalRepository(etcd0, etcdPackages());
     });
 
     test('a power cut interrupts the installation after the package is configured, while the unit is masked', async () => {
@@ -127,7 +127,7 @@ function tell(lab: Lab): void {
         asExpected(String((await etcd0.run('test', '-e', record)).code), '1'),
       );
       expect(await property(etcd0, 'etcd.service', 'ActiveState')).toBe('inactive');
-      await listening(etcd0);
+      await waitForAgentPort(etcd0);
       expect(await installEtcd(lab, 'etcd0')).toMatchObject({ code: 0, rows: [{ result: 'present' }] });
       expect(await etcd0.must('etcd', '--version')).toContain('etcd Version');
     });
@@ -141,7 +141,7 @@ function tell(lab: Lab): void {
   describe('installation from a file', () => {
     test('a power cut on one host during the upload does not affect the other host', async () => {
       archive = etcdArchive(runDir, '3.5.30');
-      await etcdWanted(
+      await setEtcdSource(
         lab,
         `{ from: file, file: ./etcd-v3.5.30-linux-amd64.tar.gz, sha256: "${archive.sha256}" }`,
       );
@@ -161,7 +161,7 @@ function tell(lab: Lab): void {
       ]);
       expect(statSync(part).size).toBeLessThan(statSync(archive.file).size);
       await etcd1.boot();
-      await listening(etcd1);
+      await waitForAgentPort(etcd1);
     });
 
     test('a second run completes the installation and creates the etcd user', async () => {

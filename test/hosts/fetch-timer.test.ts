@@ -3,10 +3,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { until } from './lab/commands.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { checkout } from './lab/places.js';
+import { checkout } from './lab/paths.js';
 import { equipOperator, replay } from './lab/replay.js';
-import { story } from './lab/story.js';
 
 /** The space and the dash must survive the escaping in the unit name. */
 const directory = '/srv/etcd backup-1';
@@ -14,7 +14,7 @@ const manual = readFileSync(join(checkout, 'docs', 'backup.md'), 'utf8');
 const enable = /^ {4}(systemctl enable --now "etcd-coordinator-fetch@.*)$/m.exec(manual)![1]!;
 const often = '[Timer]\nOnCalendar=\nOnCalendar=*:*:0/10\nRandomizedDelaySec=0\nAccuracySec=1s\n';
 
-await story(() => {}, fetchByTimer, {
+await hostSuite(() => {}, fetchByTimer, {
   names: ['etcd0'],
   // Scheduled snapshots need etcdutl, which the etcd-server package of this release includes.
   release: 'trixie',

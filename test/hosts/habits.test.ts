@@ -6,12 +6,12 @@ import { Application } from './lab/application.js';
 import { until } from './lab/commands.js';
 import { treeHash } from './lab/data-dir.js';
 import type { Host } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { enrol, eventsSince, initialise, listening, whole } from './lab/operator.js';
-import { patient } from './lab/packages.js';
-import { checkout } from './lab/places.js';
+import { enrol, eventsSince, initialise, waitForAgentPort, waitForHealthyCluster } from './lab/operator.js';
+import { runSlow } from './lab/packages.js';
+import { checkout } from './lab/paths.js';
 import { callServices, expectRefused, mainPid, property } from './lab/services.js';
-import { story } from './lab/story.js';
 
 const dataDir = '/var/lib/etcd/default.etcd';
 const units = '/etc/systemd/system';
@@ -21,9 +21,9 @@ const electionMsMax = 10_000;
 
 const agentUnit = readFileSync(join(checkout, 'agent', 'systemd', 'etcd-agent.service'), 'utf8');
 
-await story((host) => host.write(`${units}/etcd-agent.service`, agentUnit), tell);
+await hostSuite((host) => host.write(`${units}/etcd-agent.service`, agentUnit), defineTests);
 
-function tell(lab: Lab): void {
+function defineTests(lab: Lab): void {
   const [etcd0, etcd1, etcd2] = [lab.host('etcd0'), lab.host('etcd1'), lab.host('etcd2')];
   let application: Application;
   let ids: Record<string, string>;
@@ -37,7 +37,7 @@ function tell(lab: Lab): void {
     process.stderr.write(`${(await lab.coordinator(['events', '--limit', '40'])).stdout}\n`);
   });
 
-  const sh = (host: Host, script: string) => patient(host, 'sh', '-ec', script);
+  const sh = (host: Host, script: string) => runSlow(host, 'sh', '-ec', script);
   const agents = (verb: string) =>
     Promise.all(lab.hosts.map((host) => host.must('systemctl', verb, 'etcd-agent')));
 
@@ -47,7 +47,7 @@ function tell(lab: Lab): void {
   }
 
   async function expectIntact(): Promise<void> {
-    expect(await whole(lab)).toEqual(ids);
+    expect(await waitForHealthyCluster(lab)).toEqual(ids);
     for (const host of lab.hosts) expect(await application.missingOn(host)).toEqual([]);
   }
 
@@ -59,7 +59,7 @@ function tell(lab: Lab): void {
       await sh(host, `${script}; systemctl is-active etcd`);
       expect(await mainPid(host, 'etcd')).not.toBe(before);
     }
-    await application.writesThrough(etcd2, performance.now(), 60_000);
+    await application.waitForWrite(etcd2, performance.now(), 60_000);
     const pauseMs = application.longestGapMs(beganMs);
     process.stderr.write(`hosts: ${script}: longest pause of writes ${pauseMs} ms\n`);
     expect(pauseMs).toBeLessThan(electionMsMax);
@@ -90,12 +90,12 @@ function tell(lab: Lab): void {
     await Promise.all(lab.hosts.map((host) => host.must('systemctl', 'enable', '--now', 'etcd-agent')));
     await initialise(lab, { hold: '0s' });
     for (const host of lab.hosts) {
-      await listening(host);
+      await waitForAgentPort(host);
       await enrol(lab, host);
     }
     await coordinator('bootstrap', '--yes');
     application = new Application(lab);
-    ids = await whole(lab);
+    ids = await waitForHealthyCluster(lab);
   });
 
   test('an upgraded agent replaces the drop-in and masks an adopted unit, without a restart of etcd', async () => {
@@ -220,7 +220,7 @@ function tell(lab: Lab): void {
       await expectStartFails(etcd1, 'has changed since etcd last ran', 'coordinator status');
       await coordinator('heal', 'resume');
       ids = await until('etcd1 is replaced', 120_000, async () => {
-        const now = await whole(lab);
+        const now = await waitForHealthyCluster(lab);
         return now.etcd1 === ids.etcd1 ? { notYet: 'it has the same ID' } : { value: now };
       });
       await expectIntact();

@@ -5,20 +5,27 @@
  */
 import { existsSync, renameSync, rmSync, truncateSync } from 'node:fs';
 import { afterAll, afterEach, describe, expect, test } from 'vitest';
-import { Application, writtenKeys } from './lab/application.js';
+import { Application, writtenKeyPrefix } from './lab/application.js';
 import { until } from './lab/commands.js';
 import { flipBytes, lastIndex, treeHash, walDir } from './lab/data-dir.js';
 import { fromPackage, type Host } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { enrol, eventsSince, healStatus, initialise, listening, whole } from './lab/operator.js';
-import { hostNames } from './lab/places.js';
-import { repairFile, repairReaches } from './lab/repair.js';
+import {
+  enrol,
+  eventsSince,
+  healStatus,
+  initialise,
+  waitForAgentPort,
+  waitForHealthyCluster,
+} from './lab/operator.js';
+import { hostNames } from './lab/paths.js';
+import { repairFile, waitForRepairStage } from './lab/repair.js';
 import { asExpected, expectRefused, kill, mainPid, property } from './lab/services.js';
-import { story } from './lab/story.js';
 
 const dataDir = '/var/lib/etcd/default.etcd';
 const copy = '/var/lib/etcd/copy';
-const clearance = '/run/etcd-agent/cleared';
+const diskVerifiedFile = '/run/etcd-agent/cleared';
 const permit = '/run/etcd-agent/may-start-empty';
 
 /** How long the agent leaves a manually stopped etcd down. The default is one minute. */
@@ -30,16 +37,16 @@ const hangMs = 5_000;
  */
 const repairMsMax = 60_000;
 
-await story(
+await hostSuite(
   (host) => {
     // A persistent journal, as on most hosts.
     host.write('/etc/systemd/journald.conf.d/lab.conf', '[Journal]\nStorage=persistent\n');
   },
-  tell,
+  defineTests,
   { equip: () => fromPackage },
 );
 
-function tell(lab: Lab): void {
+function defineTests(lab: Lab): void {
   const [etcd0, etcd1, etcd2] = [lab.host('etcd0'), lab.host('etcd1'), lab.host('etcd2')];
   let application: Application;
   /** Member IDs by node name, as of the end of the previous test. */
@@ -52,8 +59,8 @@ function tell(lab: Lab): void {
   afterAll(() => application?.close());
 
   /** Waits until the cluster is healthy, and checks the invariants that must hold after every fault. */
-  async function healed(): Promise<void> {
-    ids = await whole(lab);
+  async function expectHealed(): Promise<void> {
+    ids = await waitForHealthyCluster(lab);
     for (const host of lab.hosts) {
       // The member becomes healthy shortly before its agent records the end of the repair.
       await until(`the repair of ${host.name} is finished`, 60_000, async () => {
@@ -73,7 +80,7 @@ function tell(lab: Lab): void {
   }
 
   /** Expects that `rule` replaced the host's member, and that the etcd user owns the new data. */
-  async function rejoined(host: Host, rule: string, before: string | undefined): Promise<void> {
+  async function expectRejoined(host: Host, rule: string, before: string | undefined): Promise<void> {
     expect(before).toBeDefined();
     expect(ids[host.name]).not.toBe(before);
     const status = (await healStatus(lab)).find(({ node }) => node === host.name);
@@ -96,13 +103,13 @@ function tell(lab: Lab): void {
         hangUptime: '20s',
       });
       for (const host of lab.hosts) {
-        await listening(host);
+        await waitForAgentPort(host);
         tokens.push(await enrol(lab, host));
       }
       expect(await lab.coordinator(['bootstrap', '--yes'])).toMatchObject({ code: 0 });
       application = new Application(lab);
-      for (const host of lab.hosts) await application.writesThrough(host, 0, 60_000);
-      await healed();
+      for (const host of lab.hosts) await application.waitForWrite(host, 0, 60_000);
+      await expectHealed();
     });
 
     test.each(hostNames)(
@@ -139,7 +146,7 @@ function tell(lab: Lab): void {
             'ExecStartPre',
             'ExecStop',
             'ExecStopPost',
-          ].map((hook) => expect.stringMatching(`^${hook}=.*"${clearance}"`)),
+          ].map((hook) => expect.stringMatching(`^${hook}=.*"${diskVerifiedFile}"`)),
           expect.stringMatching(/^ExecStartPre=-\+\/bin\/sh -c '.*\/run\/etcd-agent\/started-with"'$/),
           'ExecStart=',
           'ExecStart=/usr/bin/etcd',
@@ -165,9 +172,9 @@ function tell(lab: Lab): void {
       const [atMs, began] = [Date.now(), performance.now()];
       const before = ids;
       await kill(etcd1, 'etcd');
-      const tookMs = await application.writesThrough(etcd1, performance.now(), 60_000);
-      measured('killed etcd: a write through it', tookMs, application.longestGapMs(began));
-      await healed();
+      const tookMs = await application.waitForWrite(etcd1, performance.now(), 60_000);
+      reportDuration('killed etcd: a write through it', tookMs, application.longestGapMs(began));
+      await expectHealed();
       expect(ids).toEqual(before);
       expect(await property(etcd1, 'etcd', 'NRestarts')).toBe('1');
       // The topology comes from the template, so a snapshot may be due.
@@ -187,9 +194,9 @@ function tell(lab: Lab): void {
       });
       const [atMs, began] = [Date.now(), performance.now()];
       await etcd1.must('kill', '-STOP', pid);
-      const tookMs = await application.writesThrough(etcd1, began + hangMs, 60_000);
-      measured('hanging etcd: a write through it', tookMs + hangMs);
-      await healed();
+      const tookMs = await application.waitForWrite(etcd1, began + hangMs, 60_000);
+      reportDuration('hanging etcd: a write through it', tookMs + hangMs);
+      await expectHealed();
       expect(ids).toEqual(before);
       const acted = (await eventsSince(lab, atMs)).filter(
         ({ kind, rule }) => kind === 'decided' && rule !== 'snapshot',
@@ -203,13 +210,13 @@ function tell(lab: Lab): void {
       const before = ids.etcd1!;
       await etcd1.must('cp', '-a', '--sparse=always', dataDir, copy);
       const copied = performance.now();
-      await application.writesThrough(etcd1, copied + 3_000, 60_000);
+      await application.waitForWrite(etcd1, copied + 3_000, 60_000);
       const swap = `rm -rf ${dataDir} && mv ${copy} ${dataDir}`;
       await etcd1.must('sh', '-c', `${swap} && kill -KILL ${await mainPid(etcd1, 'etcd')}`);
-      const tookMs = await application.writesThrough(etcd1, performance.now(), repairMsMax);
-      measured('killed on an older copy: a write through it', tookMs);
-      await healed();
-      await rejoined(etcd1, 'rejoinRolledBack', before);
+      const tookMs = await application.waitForWrite(etcd1, performance.now(), repairMsMax);
+      reportDuration('killed on an older copy: a write through it', tookMs);
+      await expectHealed();
+      await expectRejoined(etcd1, 'rejoinRolledBack', before);
     });
 
     test('after SIGTERM, the agent restarts etcd without the manual stop delay', async () => {
@@ -221,9 +228,9 @@ function tell(lab: Lab): void {
         '-c',
         `kill -TERM ${pid}; while kill -0 ${pid} 2>/dev/null; do sleep 0.02; done`,
       );
-      const tookMs = await application.writesThrough(etcd1, performance.now(), 60_000);
-      measured('etcd stopped by SIGTERM: from its exit to a write through it', tookMs);
-      await healed();
+      const tookMs = await application.waitForWrite(etcd1, performance.now(), 60_000);
+      reportDuration('etcd stopped by SIGTERM: from its exit to a write through it', tookMs);
+      await expectHealed();
       expect(await manualStopWaits(etcd1, atMs)).toEqual([]);
       expect(ids).toEqual(before);
     });
@@ -234,11 +241,11 @@ function tell(lab: Lab): void {
       const stoppedAtMs = performance.now();
       // A later test rolls the disk back to this copy.
       await etcd2.must('cp', '-a', '--sparse=always', dataDir, copy);
-      const tookMs = await application.writesThrough(etcd2, stoppedAtMs, 60_000);
-      measured('stopped etcd: from the stop to a write through it', tookMs);
+      const tookMs = await application.waitForWrite(etcd2, stoppedAtMs, 60_000);
+      reportDuration('stopped etcd: from the stop to a write through it', tookMs);
       // Counted from before the stop, so load can only increase it.
       expect(stoppedAtMs - began + tookMs).toBeGreaterThan(stoppedMs - 500);
-      await healed();
+      await expectHealed();
       expect(await manualStopWaits(etcd2, atMs)).not.toEqual([]);
     });
 
@@ -258,9 +265,9 @@ function tell(lab: Lab): void {
       await etcd0.must('systemctl', 'unmask', 'etcd');
       await down('disabled');
       await etcd0.must('systemctl', 'enable', 'etcd');
-      const tookMs = await application.writesThrough(etcd0, performance.now(), 60_000);
-      measured('disabled, now enabled again: a write through it', tookMs);
-      await healed();
+      const tookMs = await application.waitForWrite(etcd0, performance.now(), 60_000);
+      reportDuration('disabled, now enabled again: a write through it', tookMs);
+      await expectHealed();
     });
   });
 
@@ -277,10 +284,10 @@ function tell(lab: Lab): void {
       await etcd2.powerCut();
       rollBack(etcd2);
       await etcd2.boot();
-      const tookMs = await application.writesThrough(etcd2, performance.now(), repairMsMax);
-      measured('rolled-back disk: from the end of the boot to a write through it', tookMs);
-      await healed();
-      await rejoined(etcd2, 'rejoinRolledBack', before);
+      const tookMs = await application.waitForWrite(etcd2, performance.now(), repairMsMax);
+      reportDuration('rolled-back disk: from the end of the boot to a write through it', tookMs);
+      await expectHealed();
+      await expectRejoined(etcd2, 'rejoinRolledBack', before);
       const quarantine = await etcd2.must('sh', '-c', `ls -d ${dataDir}.quarantine-*`);
       // If etcd had started on the old data, it would have modified it.
       expect(treeHash(etcd2.path(quarantine))).toBe(old.hash);
@@ -290,7 +297,7 @@ function tell(lab: Lab): void {
       const before = ids.etcd1!;
       await etcd1.must('sh', '-c', `systemctl stop etcd && cp -a --sparse=always ${dataDir} ${copy}`);
       await etcd1.must('systemctl', 'start', 'etcd');
-      await application.writesThrough(etcd1, performance.now(), 60_000);
+      await application.waitForWrite(etcd1, performance.now(), 60_000);
       const old = lastIndex(etcd1.path(walDir(copy)));
       await until('a peer records the progress of etcd1', 40_000, async () => {
         const peer = (await healStatus(lab)).find(({ node }) => node === 'etcd0');
@@ -303,10 +310,10 @@ function tell(lab: Lab): void {
       expect((await etcd1.run('systemctl', 'start', 'etcd')).code).toBe(1);
       const began = performance.now();
       await etcd1.must('systemctl', 'start', 'etcd-agent');
-      const tookMs = await application.writesThrough(etcd1, began, repairMsMax);
-      measured('manual rollback: from the start of the agent to a write through it', tookMs);
-      await healed();
-      await rejoined(etcd1, 'rejoinRolledBack', before);
+      const tookMs = await application.waitForWrite(etcd1, began, repairMsMax);
+      reportDuration('manual rollback: from the start of the agent to a write through it', tookMs);
+      await expectHealed();
+      await expectRejoined(etcd1, 'rejoinRolledBack', before);
     });
 
     test('a repair completes despite two power cuts', async () => {
@@ -317,14 +324,17 @@ function tell(lab: Lab): void {
         ['removing', 'quarantining', 'adding', 'added', 'joining', 'promoting'],
         ['joining', 'promoting'],
       ]) {
-        stages.push(await repairReaches(etcd1, stagesOfCut, repairMsMax));
+        stages.push(await waitForRepairStage(etcd1, stagesOfCut, repairMsMax));
         await etcd1.powerCut();
         await etcd1.boot();
       }
-      const tookMs = await application.writesThrough(etcd1, performance.now(), repairMsMax);
-      measured(`power cut at ${stages.join(', then at ')}: from the last boot to a write through it`, tookMs);
-      await healed();
-      await rejoined(etcd1, 'rejoinDataGone', before);
+      const tookMs = await application.waitForWrite(etcd1, performance.now(), repairMsMax);
+      reportDuration(
+        `power cut at ${stages.join(', then at ')}: from the last boot to a write through it`,
+        tookMs,
+      );
+      await expectHealed();
+      await expectRejoined(etcd1, 'rejoinDataGone', before);
     });
   });
 
@@ -333,18 +343,20 @@ function tell(lab: Lab): void {
       const before = ids.etcd1;
       const began = performance.now();
       await etcd1.must('sh', '-c', `kill -KILL ${await mainPid(etcd1, 'etcd')}; rm -rf ${dataDir}`);
-      const tookMs = await application.writesThrough(etcd1, performance.now(), repairMsMax);
-      measured('wiped member: a write through it', tookMs, application.longestGapMs(began));
-      await healed();
-      await rejoined(etcd1, 'rejoinDataGone', before);
+      const tookMs = await application.waitForWrite(etcd1, performance.now(), repairMsMax);
+      reportDuration('wiped member: a write through it', tookMs, application.longestGapMs(began));
+      await expectHealed();
+      await expectRejoined(etcd1, 'rejoinDataGone', before);
     });
 
     test('no acknowledged write is lost if one member is wiped, one is off and the third is behind', async () => {
       const before = ids.etcd0;
       await etcd2.powerCut();
-      const owed = application.count + 40;
+      const targetCount = application.count + 40;
       await until('forty writes that etcd2 does not have', 60_000, async () =>
-        application.count >= owed ? { value: undefined } : { notYet: `${owed - application.count} to go` },
+        application.count >= targetCount
+          ? { value: undefined }
+          : { notYet: `${targetCount - application.count} to go` },
       );
       await etcd0.must('sh', '-c', `rm -rf ${dataDir}; kill -KILL ${await mainPid(etcd0, 'etcd')}`);
       await etcd1.powerCut();
@@ -353,9 +365,9 @@ function tell(lab: Lab): void {
       await new Promise((resolve) => setTimeout(resolve, 5_000));
       await expectRefused(etcd0);
       await etcd1.boot();
-      await application.writesThrough(etcd0, performance.now(), repairMsMax);
-      await healed();
-      await rejoined(etcd0, 'rejoinDataGone', before);
+      await application.waitForWrite(etcd0, performance.now(), repairMsMax);
+      await expectHealed();
+      await expectRejoined(etcd0, 'rejoinDataGone', before);
     });
 
     test('without the agent, no restart, manual start or boot runs a wiped member; the agent then replaces it', async () => {
@@ -383,16 +395,16 @@ function tell(lab: Lab): void {
       await etcd0.must(
         'sh',
         '-c',
-        `mkdir -p /run/etcd-agent && touch ${clearance} && ! systemctl start etcd`,
+        `mkdir -p /run/etcd-agent && touch ${diskVerifiedFile} && ! systemctl start etcd`,
       );
       await down();
 
       const began = performance.now();
       await etcd0.must('systemctl', 'enable', '--now', 'etcd-agent');
-      const tookMs = await application.writesThrough(etcd0, began, repairMsMax);
-      measured('agent started on a wiped host: a write through it', tookMs);
-      await healed();
-      await rejoined(etcd0, 'rejoinDataGone', before);
+      const tookMs = await application.waitForWrite(etcd0, began, repairMsMax);
+      reportDuration('agent started on a wiped host: a write through it', tookMs);
+      await expectHealed();
+      await expectRejoined(etcd0, 'rejoinDataGone', before);
     });
   });
 
@@ -401,11 +413,15 @@ function tell(lab: Lab): void {
       const before = ids.etcd2;
       const [atMs, began] = [Date.now(), performance.now()];
       await etcd2.must('systemctl', 'stop', 'etcd');
-      flipBytes(etcd2.path(walDir(dataDir)), writtenKeys);
-      const tookMs = await application.writesThrough(etcd2, performance.now(), repairMsMax);
-      measured('corrupt WAL: from the stop to a write through it', tookMs, application.longestGapMs(began));
-      await healed();
-      await rejoined(etcd2, 'rejoinCorrupt', before);
+      flipBytes(etcd2.path(walDir(dataDir)), writtenKeyPrefix);
+      const tookMs = await application.waitForWrite(etcd2, performance.now(), repairMsMax);
+      reportDuration(
+        'corrupt WAL: from the stop to a write through it',
+        tookMs,
+        application.longestGapMs(began),
+      );
+      await expectHealed();
+      await expectRejoined(etcd2, 'rejoinCorrupt', before);
       const decided = (await eventsSince(lab, atMs)).filter(({ kind }) => kind === 'decided');
       const begun = decided.find(({ rule }) => rule === 'rejoinCorrupt');
       expect(begun?.evidence).toMatchObject({
@@ -428,10 +444,10 @@ function tell(lab: Lab): void {
       // with a runtime fault.
       truncateSync(database, 3 * 4096);
       await etcd2.must('kill', '-KILL', `${pid}`);
-      const tookMs = await application.writesThrough(etcd2, performance.now(), repairMsMax);
-      measured('truncated database: a write through it', tookMs, application.longestGapMs(began));
-      await healed();
-      await rejoined(etcd2, 'rejoinCorrupt', before);
+      const tookMs = await application.waitForWrite(etcd2, performance.now(), repairMsMax);
+      reportDuration('truncated database: a write through it', tookMs, application.longestGapMs(began));
+      await expectHealed();
+      await expectRejoined(etcd2, 'rejoinCorrupt', before);
     });
 
     test("overwrites of etcd.conf, the unit and the drop-in are reported, and the agent's settings win", async () => {
@@ -467,8 +483,8 @@ function tell(lab: Lab): void {
         asExpected(await property(etcd1, 'etcd', 'Nice'), '0'),
       );
       await etcd1.must('systemctl', 'restart', 'etcd');
-      await application.writesThrough(etcd1, performance.now(), 60_000);
-      await healed();
+      await application.waitForWrite(etcd1, performance.now(), 60_000);
+      await expectHealed();
       expect(ids).toEqual(before);
       expect((await etcd1.run('test', '-e', '/var/lib/etcd/other')).code).toBe(1);
     });
@@ -487,13 +503,13 @@ function tell(lab: Lab): void {
         const { stdout } = await etcd0.run('sh', '-c', 'cd /etc/etcd && stat -c "%n %a %U:%G" . *');
         return asExpected(stdout.trimEnd(), files);
       });
-      measured('/etc/etcd recreated', Math.round(performance.now() - began));
+      reportDuration('/etc/etcd recreated', Math.round(performance.now() - began));
       // The drop-ins are rewritten too, which must not restart etcd.
       await until('the drop-ins are written', 60_000, async () => asExpected(await texts(), current));
       expect(await mainPid(etcd0, 'etcd')).toBe(pid);
       // etcd must be able to start with the recreated files.
       await etcd0.must('systemctl', 'restart', 'etcd');
-      await healed();
+      await expectHealed();
     });
   });
 
@@ -515,12 +531,12 @@ function tell(lab: Lab): void {
       for (const host of [etcd0, etcd1]) await waits(host, /waiting for etcd2, which/);
       const began = performance.now();
       await etcd2.boot();
-      for (const host of lab.hosts) await application.writesThrough(host, began, repairMsMax);
-      measured(
+      for (const host of lab.hosts) await application.waitForWrite(host, began, repairMsMax);
+      reportDuration(
         'all hosts lost power; from the boot of the last one to a write through every member',
         Math.round(performance.now() - began),
       );
-      await healed();
+      await expectHealed();
       expect(ids).toEqual(before);
     });
 
@@ -529,9 +545,9 @@ function tell(lab: Lab): void {
       for (const host of [etcd0, etcd1, etcd2]) await host.shutDown();
       await etcd1.boot();
       await Promise.all([etcd2.boot(), etcd0.boot()]);
-      const tookMs = await application.writesThrough(etcd2, performance.now(), repairMsMax);
-      measured('all hosts shut down; from the last boot to a write', tookMs);
-      await healed();
+      const tookMs = await application.waitForWrite(etcd2, performance.now(), repairMsMax);
+      reportDuration('all hosts shut down; from the last boot to a write', tookMs);
+      await expectHealed();
       expect(ids).toEqual(before);
     });
   });
@@ -556,7 +572,7 @@ function rollBack(host: Host): void {
 }
 
 /** Only prints the duration. There is no limit, because the machine may be busy. */
-function measured(what: string, tookMs: number, gapMs?: number): void {
+function reportDuration(what: string, tookMs: number, gapMs?: number): void {
   const gap = gapMs === undefined ? '' : `; longest pause of writes ${gapMs} ms`;
   process.stderr.write(`hosts: ${what}: ${tookMs} ms${gap}\n`);
 }

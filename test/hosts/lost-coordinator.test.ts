@@ -5,11 +5,11 @@ import { expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
 import { until } from './lab/commands.js';
 import type { Host } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { checkout, runDir } from './lab/places.js';
+import { checkout, runDir } from './lab/paths.js';
 import { blockMsMax, equipOperator, replay } from './lab/replay.js';
 import { mainPid } from './lab/services.js';
-import { story } from './lab/story.js';
 
 interface Status {
   readonly members: readonly { name: string; id: string; health: string; version: string }[];
@@ -19,7 +19,7 @@ interface Status {
 const section = readFileSync(join(checkout, 'docs/recovery.md'), 'utf8').split('### Without an export')[1]!;
 const documented = [...section.matchAll(/^ {4}(\S.*)$/gm)].map(([, line]) => line!);
 
-await story(() => {}, adoptAgain, { equip: () => ({ layers: [], checkout: 'no' }) });
+await hostSuite(() => {}, adoptAgain, { equip: () => ({ layers: [], checkout: 'no' }) });
 
 function adoptAgain(lab: Lab): void {
   const [first, second] = lab.hosts as [Host, Host, Host];

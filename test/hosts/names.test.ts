@@ -5,29 +5,36 @@ import { afterAll, expect, test } from 'vitest';
 import { Application } from './lab/application.js';
 import { must, until } from './lab/commands.js';
 import { fromPackage, type Host } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { type Records, setClientRecords, setHostRecords } from './lab/names.js';
-import { check, enrol, eventsSince, healStatus, listening, whole } from './lab/operator.js';
-import { checkout, type HostName, hostAddresses, hostNames, namespaceOf, runDir } from './lab/places.js';
-import { story } from './lab/story.js';
+import {
+  check,
+  enrol,
+  eventsSince,
+  healStatus,
+  waitForAgentPort,
+  waitForHealthyCluster,
+} from './lab/operator.js';
+import { checkout, type HostName, hostAddresses, hostNames, namespaceOf, runDir } from './lab/paths.js';
 
 const nameOf = (host: HostName) => `${host}.lab.test`;
 const peerAddressOf = (host: HostName) => hostAddresses[host].replace('192.168.124.', '192.168.125.');
 const records: Records = Object.fromEntries(hostNames.map((host) => [nameOf(host), hostAddresses[host]]));
 const hangMs = 3_000;
 
-await story(
+await hostSuite(
   (host) => {
     setHostRecords(host, records);
     writeFileSync(host.path('/usr/bin/etcdctl'), readFileSync(join(checkout, '.cache/etcd/3.4.23/etcdctl')), {
       mode: 0o755,
     });
   },
-  tell,
+  defineTests,
   { equip: () => fromPackage },
 );
 
-function tell(lab: Lab): void {
+function defineTests(lab: Lab): void {
   const [first, second, third] = lab.hosts as [Host, Host, Host];
   const file = join(runDir, 'cluster.yaml');
   let application: Application | undefined;
@@ -62,10 +69,10 @@ function tell(lab: Lab): void {
   }
 
   async function wipeIsRepaired(host: Host): Promise<void> {
-    const before = await whole(lab);
+    const before = await waitForHealthyCluster(lab);
     rmSync(host.path('/var/lib/etcd/default.etcd/member/wal'), { recursive: true });
     await until(`${host.name} has a new member ID`, 120_000, async () => {
-      const id = (await whole(lab))[host.name];
+      const id = (await waitForHealthyCluster(lab))[host.name];
       return id === before[host.name] ? { notYet: id! } : { value: id };
     });
     await expectAllWrites();
@@ -88,7 +95,7 @@ function tell(lab: Lab): void {
     writeTopology();
     await succeeds('init', '-f', file);
     for (const host of lab.hosts) {
-      await listening(host);
+      await waitForAgentPort(host);
       await enrol(lab, host);
     }
     const { [nameOf('etcd1')]: _, ...incomplete } = records;
@@ -112,7 +119,7 @@ function tell(lab: Lab): void {
     expect(await succeeds('bootstrap', '--yes')).toContain('https://etcd0.lab.test:2379');
     for (const host of lab.hosts) host.address = nameOf(host.name);
     application = new Application(lab);
-    await application.writesThrough(third, 0, 60_000);
+    await application.waitForWrite(third, 0, 60_000);
     await wipeIsRepaired(third);
     // The agents and etcd's own gateway are not mistaken for applications.
     const plan = await succeeds('member', 'remove', 'etcd0', '--dry-run');
@@ -120,7 +127,11 @@ function tell(lab: Lab): void {
   });
 
   test('a DNS outage or a changed record causes no restart and no repair', async () => {
-    const [ids, pids, sinceMs] = [await whole(lab), await Promise.all(lab.hosts.map(etcdPid)), Date.now()];
+    const [ids, pids, sinceMs] = [
+      await waitForHealthyCluster(lab),
+      await Promise.all(lab.hosts.map(etcdPid)),
+      Date.now(),
+    ];
     // A restarted agent has no open connection to its etcd. With the changed record, it still reaches the other members.
     setHostRecords(first, {});
     for (const host of [second, third])
@@ -134,14 +145,14 @@ function tell(lab: Lab): void {
     for (const host of lab.hosts) setHostRecords(host, incomplete);
     await Promise.all(lab.hosts.map((host) => host.must('systemctl', 'restart', 'etcd-agent')));
     await outlastsHang(third);
-    await application!.writesThrough(third, performance.now(), 60_000);
+    await application!.waitForWrite(third, performance.now(), 60_000);
 
     for (const host of lab.hosts) setHostRecords(host, records);
     await until('no agent is waiting', 60_000, async () => {
       const waiting = (await healStatus(lab)).flatMap((each) => each.waiting);
       return waiting.length === 0 ? { value: true } : { notYet: JSON.stringify(waiting) };
     });
-    expect(await whole(lab)).toEqual(ids);
+    expect(await waitForHealthyCluster(lab)).toEqual(ids);
     expect(
       await Promise.all(lab.hosts.map(etcdPid)),
       JSON.stringify(await eventsSince(lab, sinceMs)),
@@ -196,7 +207,7 @@ function tell(lab: Lab): void {
     const saved = application!.acknowledgedBefore(Date.now());
     await succeeds('snapshot', 'save', snapshot);
     await succeeds('restore', snapshot, '--yes', '--confirm', 'named');
-    await whole(lab);
+    await waitForHealthyCluster(lab);
     const keys = new Set(await application!.answer('keys', second));
     expect(saved.filter((key) => !keys.has(key))).toEqual([]);
   });

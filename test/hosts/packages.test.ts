@@ -7,24 +7,24 @@ import { copyFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { until } from './lab/commands.js';
-import { asEl8, dnf, publish, publishEtcd, withRepositoryAway } from './lab/el8.js';
-import { etcdWanted, installEtcd } from './lab/etcd-wanted.js';
-import { type Equipment, fromPackage, type Host } from './lab/host.js';
+import { asEl8, dnf, publish, publishEtcd, withUnreachableRepository } from './lab/el8.js';
+import { installEtcd, setEtcdSource } from './lab/etcd-source.js';
+import { fromPackage, type Host, type HostSoftware } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { agentSeen, check, enrol, healthy, initialise, listening, unitOf } from './lab/operator.js';
-import { agentPackage, coordinatorRpm, newerAgentPackage, packageMsMax, patient } from './lab/packages.js';
-import type { HostName } from './lab/places.js';
+import { check, enrol, healthy, initialise, probeAgent, unitOf, waitForAgentPort } from './lab/operator.js';
+import { agentPackage, coordinatorRpm, newerAgentPackage, packageMsMax, runSlow } from './lab/packages.js';
+import type { HostName } from './lab/paths.js';
 import { mainPid, property } from './lab/services.js';
 import * as ssh from './lab/ssh.js';
-import { story } from './lab/story.js';
 
 const dataDir = '/var/lib/etcd/default.etcd';
 const dropIn = '/etc/systemd/system/etcd.service.d/zz-etcd-agent.conf';
-const clearanceCondition = /^# BEGIN disk verification: \/run\/etcd-agent\/cleared$/m;
+const diskVerificationBlock = /^# BEGIN disk verification: \/run\/etcd-agent\/cleared$/m;
 const timer = 'etcd-coordinator-certs.timer';
 const nextCommand = 'Next: systemctl enable --now etcd-agent';
 
-const equipment: Partial<Record<HostName, Equipment>> = {
+const equipment: Partial<Record<HostName, HostSoftware>> = {
   etcd0: { layers: [], checkout: 'no' },
   etcd1: fromPackage,
   etcd2: { layers: ['dnf'], checkout: 'no' },
@@ -33,17 +33,17 @@ const equipment: Partial<Record<HostName, Equipment>> = {
 /** Matches the etcd of the other two hosts, because a new cluster cannot mix versions. */
 const etcdVersion = '3.4.23';
 
-await story(
+await hostSuite(
   // These tests do not cut the power during dpkg, so it need not fsync every file.
   (host) => {
     host.write('/etc/dpkg/dpkg.cfg.d/lab', 'force-unsafe-io\n');
     if (host.name === 'etcd2') asEl8(host);
   },
-  tell,
+  defineTests,
   { equip: (name) => equipment[name] ?? fromPackage },
 );
 
-function tell(lab: Lab): void {
+function defineTests(lab: Lab): void {
   const [etcd0, etcd1, etcd2] = [lab.host('etcd0'), lab.host('etcd1'), lab.host('etcd2')];
 
   describe('installation', () => {
@@ -57,7 +57,7 @@ function tell(lab: Lab): void {
     test('apt-get installs the .deb without enabling or starting anything, and prints the next command once', async () => {
       const output = await aptInstall(etcd0, (await agentPackage()).deb);
       expect(output.split(nextCommand)).toHaveLength(2);
-      await atRest(etcd0);
+      await expectInstalledOnly(etcd0);
       expect(await etcd0.must('dpkg', '--verify', 'etcd-agent')).toBe('');
     });
 
@@ -65,7 +65,7 @@ function tell(lab: Lab): void {
       await publish(etcd2, (await agentPackage()).rpm, await coordinatorRpm());
       const output = await dnf(etcd2, 'install', 'etcd-agent');
       expect(output.split(nextCommand)).toHaveLength(2);
-      await atRest(etcd2);
+      await expectInstalledOnly(etcd2);
       expect(await etcd2.must('rpm', '--verify', '--nodeps', 'etcd-agent')).toBe('');
     });
 
@@ -73,7 +73,7 @@ function tell(lab: Lab): void {
       for (const host of lab.hosts) {
         expect(await host.must('etcd-agent', '--version')).toBe((await agentPackage()).version);
         await host.must('test', '-s', '/usr/share/man/man8/etcd-agent.8.gz');
-        expect(await completed(host, 'etcd-agent', 'en')).toBe('enrol');
+        expect(await bashCompletion(host, 'etcd-agent', 'en')).toBe('enrol');
       }
     });
 
@@ -84,7 +84,7 @@ function tell(lab: Lab): void {
       const version = await etcd2.must('rpm', '-q', '--qf', '%{VERSION}', 'etcd-coordinator');
       expect(await etcd2.must('coordinator', '--version')).toBe(version);
       await etcd2.must('test', '-s', '/usr/share/man/man1/coordinator.1.gz');
-      expect(await completed(etcd2, 'coordinator', 'boo')).toBe('bootstrap');
+      expect(await bashCompletion(etcd2, 'coordinator', 'boo')).toBe('bootstrap');
       // Generating RSA keys takes a minute here.
       const template =
         'coordinator template | sed "s/key: .*/key: { algo: ecdsa, size: 256 }/" >/root/cluster.yaml';
@@ -107,14 +107,14 @@ function tell(lab: Lab): void {
     await initialise(lab);
     for (const host of lab.hosts) {
       await host.must('systemctl', 'enable', '--now', 'etcd-agent');
-      await listening(host);
+      await waitForAgentPort(host);
       await enrol(lab, host);
     }
   });
 
   describe('etcd installation with dnf', () => {
     test('check reports that bootstrap will install etcd with dnf', async () => {
-      await etcdWanted(lab, '{ from: package }');
+      await setEtcdSource(lab, '{ from: package }');
       const { findings } = await check(lab);
       const etcd = findings.filter((finding) => finding.check === 'etcd');
       expect(etcd.map(({ node, message }) => `${node}: ${message}`)).toEqual([
@@ -125,7 +125,7 @@ function tell(lab: Lab): void {
     });
 
     test('fails with the reason if a repository is unreachable or none has etcd', async () => {
-      const away = await withRepositoryAway(etcd2, () => installEtcd(lab, 'etcd2'));
+      const away = await withUnreachableRepository(etcd2, () => installEtcd(lab, 'etcd2'));
       expect(away.code).not.toBe(0);
       expect(away.rows[0]!.message).toContain('cannot reach its repositories');
       expect(away.rows[0]!.message).toContain("Failed to download metadata for repo 'baseos'");
@@ -171,16 +171,16 @@ function tell(lab: Lab): void {
       for (const host of [etcd0, etcd2]) {
         await ssh.startSshd(host);
         await ssh.authorise(host, 'root');
-        await ssh.makeKnown(host);
+        await ssh.addKnownHost(host);
       }
-      await upgraded(lab, etcd0, async () =>
-        overSsh(lab, etcd0, (await newerAgentPackage()).deb, 'upgraded'),
+      await expectUpgrade(lab, etcd0, async () =>
+        installOverSsh(lab, etcd0, (await newerAgentPackage()).deb, 'upgraded'),
       );
     });
 
     test('a dnf upgrade restarts the agent but not etcd, and keeps the configuration', async () => {
       await publish(etcd2, (await newerAgentPackage()).rpm);
-      await upgraded(lab, etcd2, () => dnf(etcd2, 'upgrade', 'etcd-agent'));
+      await expectUpgrade(lab, etcd2, () => dnf(etcd2, 'upgrade', 'etcd-agent'));
     });
 
     test('does not start a stopped agent', async () => {
@@ -190,7 +190,7 @@ function tell(lab: Lab): void {
       expect(await property(etcd1, 'etcd-agent', 'ActiveState')).toBe('inactive');
       expect(await mainPid(etcd1, 'etcd')).toBe(etcd);
       await etcd1.must('systemctl', 'start', 'etcd-agent');
-      await back(lab, 'etcd1');
+      await waitForAgent(lab, 'etcd1');
     });
   });
 
@@ -200,10 +200,10 @@ function tell(lab: Lab): void {
         await mainPid(etcd0, 'etcd'),
         await etcd0.must('sh', '-c', 'sha256sum /etc/etcd/*'),
       ];
-      expect(await etcd0.must('cat', dropIn)).toMatch(clearanceCondition);
-      const output = await patient(etcd0, 'apt-get', 'remove', '-y', '-q', 'etcd-agent');
+      expect(await etcd0.must('cat', dropIn)).toMatch(diskVerificationBlock);
+      const output = await runSlow(etcd0, 'apt-get', 'remove', '-y', '-q', 'etcd-agent');
       expect(output).toContain('etcd starts without an agent from now on');
-      await gone(etcd0);
+      await expectRemoved(etcd0);
       expect(await mainPid(etcd0, 'etcd')).toBe(etcd);
       expect(await etcd0.must('sh', '-c', 'sha256sum /etc/etcd/*')).toBe(conf);
       await etcd0.must('test', '-e', '/var/lib/etcd-agent/identity.json');
@@ -224,8 +224,8 @@ function tell(lab: Lab): void {
       const etcd = await mainPid(etcd0, 'etcd');
       expect(await aptInstall(etcd0, (await agentPackage()).deb)).toContain(nextCommand);
       await etcd0.must('systemctl', 'enable', '--now', 'etcd-agent');
-      await back(lab, 'etcd0');
-      expect(await etcd0.must('cat', dropIn)).toMatch(clearanceCondition);
+      await waitForAgent(lab, 'etcd0');
+      expect(await etcd0.must('cat', dropIn)).toMatch(diskVerificationBlock);
       expect(await property(etcd0, 'etcd', 'NeedDaemonReload')).toBe('no');
       expect(await mainPid(etcd0, 'etcd')).toBe(etcd);
       // Neither the package upgrades nor the removal script count as another program's changes.
@@ -237,9 +237,9 @@ function tell(lab: Lab): void {
       const etcd = await mainPid(etcd2, 'etcd');
       const output = await dnf(etcd2, 'remove', 'etcd-agent');
       expect(output).toContain('rm -rf /var/lib/etcd-agent /etc/etcd-agent');
-      await gone(etcd2);
+      await expectRemoved(etcd2);
       expect(await etcd2.must('cat', '/etc/etcd-agent/agent.yaml.rpmsave')).toContain('logLevel: debug');
-      expect(await etcd2.must('cat', dropIn)).not.toMatch(clearanceCondition);
+      expect(await etcd2.must('cat', dropIn)).not.toMatch(diskVerificationBlock);
       expect(await mainPid(etcd2, 'etcd')).toBe(etcd);
     });
 
@@ -247,7 +247,7 @@ function tell(lab: Lab): void {
       const conf = await etcd2.must('cat', '/etc/dnf/dnf.conf');
       etcd2.write('/etc/dnf/dnf.conf', `${conf}\nlocalpkg_gpgcheck=1\n`);
       try {
-        const stderr = await overSsh(lab, etcd2, (await agentPackage()).rpm, 'failed');
+        const stderr = await installOverSsh(lab, etcd2, (await agentPackage()).rpm, 'failed');
         expect(stderr).toContain('npm run package -- --sign');
       } finally {
         etcd2.write('/etc/dnf/dnf.conf', `${conf}\n`);
@@ -257,12 +257,12 @@ function tell(lab: Lab): void {
     test('install over ssh reinstalls the .rpm even if a repository is unreachable', async () => {
       const etcd = await mainPid(etcd2, 'etcd');
       const { rpm } = await agentPackage();
-      await withRepositoryAway(etcd2, () => overSsh(lab, etcd2, rpm, 'installed'));
+      await withUnreachableRepository(etcd2, () => installOverSsh(lab, etcd2, rpm, 'installed'));
       expect(await etcd2.must('rpm', '-q', '--qf', '%{VERSION}', 'etcd-agent')).toBe(
         (await agentPackage()).version,
       );
-      await back(lab, 'etcd2');
-      expect(await etcd2.must('cat', dropIn)).toMatch(clearanceCondition);
+      await waitForAgent(lab, 'etcd2');
+      expect(await etcd2.must('cat', dropIn)).toMatch(diskVerificationBlock);
       expect(await mainPid(etcd2, 'etcd')).toBe(etcd);
     });
 
@@ -270,7 +270,7 @@ function tell(lab: Lab): void {
       await etcd1.must('systemctl', 'stop', 'etcd-agent', 'etcd');
       // Simulates a reboot.
       await etcd1.must('rm', '-f', '/run/etcd-agent/stop-mark');
-      const output = await patient(etcd1, 'apt-get', 'remove', '-y', '-q', 'etcd-agent');
+      const output = await runSlow(etcd1, 'apt-get', 'remove', '-y', '-q', 'etcd-agent');
       expect((await etcd1.run('systemctl', 'start', 'etcd')).code).toBe(1);
       const command = /^ {2}(mv .*)$/m.exec(output)?.[1];
       await etcd1.must('sh', '-c', command ?? `echo no command in: ${output}; exit 1`);
@@ -285,7 +285,7 @@ function tell(lab: Lab): void {
     await etcd1.must('sh', '-c', `mkdir -p ${wal} && touch ${wal}/0.wal`);
     for (const host of [etcd0, etcd1]) {
       const etcd = await mainPid(host, 'etcd');
-      const output = await patient(host, 'apt-get', 'purge', '-y', '-q', 'etcd-agent');
+      const output = await runSlow(host, 'apt-get', 'purge', '-y', '-q', 'etcd-agent');
       expect(output).toContain('Removed: /var/lib/etcd-agent');
       expect(output).toContain('Kept: etcd, its data');
       if (host === etcd0) {
@@ -308,7 +308,7 @@ function tell(lab: Lab): void {
 }
 
 /** Expects the agent to be installed, but neither enabled nor started. */
-async function atRest(host: Host): Promise<void> {
+async function expectInstalledOnly(host: Host): Promise<void> {
   expect(await property(host, 'etcd-agent', 'LoadState')).toBe('loaded');
   expect(await property(host, 'etcd-agent', 'UnitFileState')).toBe('disabled');
   expect(await property(host, 'etcd-agent', 'ActiveState')).toBe('inactive');
@@ -318,7 +318,7 @@ async function atRest(host: Host): Promise<void> {
 }
 
 /** Expects the agent's unit, files and process to be gone. */
-async function gone(host: Host): Promise<void> {
+async function expectRemoved(host: Host): Promise<void> {
   expect(await property(host, 'etcd-agent', 'LoadState')).toBe('not-found');
   expect(
     (
@@ -332,7 +332,7 @@ async function gone(host: Host): Promise<void> {
   expect((await host.run('systemctl', 'is-enabled', 'etcd-agent')).stdout.trim()).not.toBe('enabled');
 }
 
-async function upgraded(lab: Lab, host: Host, upgrade: () => Promise<string>): Promise<void> {
+async function expectUpgrade(lab: Lab, host: Host, upgrade: () => Promise<string>): Promise<void> {
   await host.must('sh', '-c', 'echo "logLevel: debug" >>/etc/etcd-agent/agent.yaml');
   const [etcd, agent] = [await mainPid(host, 'etcd'), await mainPid(host, 'etcd-agent')];
   const output = await upgrade();
@@ -341,22 +341,22 @@ async function upgraded(lab: Lab, host: Host, upgrade: () => Promise<string>): P
   expect(await mainPid(host, 'etcd')).toBe(etcd);
   expect(await property(host, 'etcd', 'NRestarts')).toBe('0');
   expect(await host.must('cat', '/etc/etcd-agent/agent.yaml')).toContain('logLevel: debug');
-  await back(lab, host.name);
+  await waitForAgent(lab, host.name);
 }
 
-async function back(lab: Lab, name: HostName): Promise<void> {
-  await until('the agent is back', 60_000, async () => agentSeen(lab, name));
+async function waitForAgent(lab: Lab, name: HostName): Promise<void> {
+  await until('the agent is back', 60_000, async () => probeAgent(lab, name));
 }
 
 /** The hosts are offline, so all dependencies must already be installed. */
 async function aptInstall(host: Host, deb: string): Promise<string> {
   const inHost = `/var/tmp/${basename(deb)}`;
   copyFileSync(deb, host.path(inHost));
-  return patient(host, 'apt-get', 'install', '-y', '-q', '--allow-downgrades', inHost);
+  return runSlow(host, 'apt-get', 'install', '-y', '-q', '--allow-downgrades', inHost);
 }
 
 /** Runs `coordinator install` with this package on one host, and expects `result`. */
-async function overSsh(lab: Lab, { name }: Host, file: string, result: string): Promise<string> {
+async function installOverSsh(lab: Lab, { name }: Host, file: string, result: string): Promise<string> {
   const words = ['install', name, '--package', file, '--ssh-config', ssh.sshConfig, '-o', 'json'];
   const { stdout, stderr } = await lab.coordinator(words, { timeoutMs: packageMsMax });
   const [row] = (JSON.parse(stdout || '{"nodes":[]}') as { nodes: unknown[] }).nodes;
@@ -365,8 +365,8 @@ async function overSsh(lab: Lab, { name }: Host, file: string, result: string): 
 }
 
 /** Returns bash's completion of the command's first argument. */
-function completed(host: Host, command: string, begun: string): Promise<string> {
+function bashCompletion(host: Host, command: string, partialWord: string): Promise<string> {
   const source = `source /usr/share/bash-completion/completions/${command}`;
-  const ask = `COMP_WORDS=(${command} ${begun}); COMP_CWORD=1; _${command.replaceAll('-', '_')}`;
+  const ask = `COMP_WORDS=(${command} ${partialWord}); COMP_CWORD=1; _${command.replaceAll('-', '_')}`;
   return host.must('bash', '-c', `${source}; ${ask}; echo $COMPREPLY`);
 }

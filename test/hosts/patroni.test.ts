@@ -5,28 +5,28 @@
 import { copyFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { impatient } from '../worlds/hosts/hosts-world.js';
+import { fastHealing } from '../worlds/hosts/hosts-world.js';
 import { run } from './lab/commands.js';
 import { fromPackage } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { enrol, initialise, listening } from './lab/operator.js';
+import { enrol, initialise, waitForAgentPort } from './lab/operator.js';
+import { checkout, labNamespace, runDir } from './lab/paths.js';
 import { sql, startPatroni, ttlSeconds } from './lab/patroni.js';
-import { checkout, labNamespace, runDir } from './lab/places.js';
-import { story } from './lab/story.js';
 
 const password = 'not-a-secret';
 
-await story(() => {}, tell, {
+await hostSuite(() => {}, defineTests, {
   equip: (name) =>
     name === 'etcd0' ? { ...fromPackage, layers: [...fromPackage.layers, 'patroni'] } : fromPackage,
 });
 
-function tell(lab: Lab): void {
+function defineTests(lab: Lab): void {
   const host = lab.hosts[0]!;
   let rows = 0;
 
   /** Expects writes to succeed for longer than Patroni's TTL, after which it would demote PostgreSQL. */
-  async function writesOn(): Promise<void> {
+  async function expectWritable(): Promise<void> {
     const until = performance.now() + (ttlSeconds + 5) * 1_000;
     while (performance.now() < until) {
       expect(await sql(host, 'insert into t default values')).toMatchObject({ code: 0, stderr: '' });
@@ -48,9 +48,9 @@ function tell(lab: Lab): void {
 
   test('Patroni starts PostgreSQL with the settings and files from certs client', async () => {
     await Promise.all(lab.hosts.map((each) => each.must('systemctl', 'enable', '--now', 'etcd-agent')));
-    await initialise(lab, impatient);
+    await initialise(lab, fastHealing);
     for (const each of lab.hosts) {
-      await listening(each);
+      await waitForAgentPort(each);
       await enrol(lab, each);
     }
     expect(await lab.coordinator(['bootstrap', '--yes'])).toMatchObject({ code: 0 });
@@ -66,7 +66,7 @@ function tell(lab: Lab): void {
       .replace(/^ {2}# password: .*$/m, `  password: ${password}`);
     expect(settings).toContain(`password: ${password}`);
     await startPatroni(host, settings);
-    await writesOn();
+    await expectWritable();
   });
 
   test('auth enable is refused until etcd has a user for Patroni, and PostgreSQL then stays writable', async () => {
@@ -79,12 +79,12 @@ function tell(lab: Lab): void {
     await etcdctl('user', 'grant-role', 'patroni', 'patroni');
     const enabled = await lab.coordinator(['auth', 'enable', '--yes']);
     expect(enabled, enabled.stderr).toMatchObject({ code: 0 });
-    await writesOn();
+    await expectWritable();
   });
 
   test('PostgreSQL stays writable during a CA rotation', async () => {
     const rotated = lab.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 180_000 });
-    await writesOn();
+    await expectWritable();
     const { code, stderr } = await rotated;
     expect(code, stderr).toBe(0);
     expect(stderr).toContain('applications that need new certificates: patroni');

@@ -6,11 +6,11 @@ import { copyFileSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Host } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { newerAgentPackage } from './lab/packages.js';
-import { checkout, fiveHostNames, hostNames } from './lab/places.js';
+import { checkout, fiveHostNames, hostNames } from './lab/paths.js';
 import { blockMsMax, equipOperator, replay } from './lab/replay.js';
-import { story } from './lab/story.js';
 
 const section = readFileSync(join(checkout, 'README.md'), 'utf8')
   .split(/^## /m)
@@ -36,12 +36,12 @@ journalctl -u etcd-coordinator-certs --no-pager | tail -20
 exit 1
 `;
 
-await story(() => {}, tell, {
+await hostSuite(() => {}, defineTests, {
   names: fiveHostNames.slice(0, 4),
   equip: () => ({ layers: [], checkout: 'no' }),
 });
 
-function tell(lab: Lab): void {
+function defineTests(lab: Lab): void {
   const [first, , , spare] = lab.hosts as [Host, Host, Host, Host];
   const converge = (options: string) =>
     first.runWith(

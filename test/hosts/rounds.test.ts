@@ -4,33 +4,33 @@
  */
 import { afterAll, afterEach, test } from 'vitest';
 import { scenarios } from '../scenarios/index.js';
-import { HostsWorld, impatient, told } from '../worlds/hosts/hosts-world.js';
+import { fastHealing, HostsWorld, logProgress } from '../worlds/hosts/hosts-world.js';
 import { drawRounds } from '../worlds/hosts/rounds.js';
+import { runRound } from '../worlds/hosts/run-round.js';
 import { runScenario } from '../worlds/hosts/run-scenario.js';
-import { runRound } from '../worlds/hosts/strikes.js';
 import { fromPackage } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { initialise } from './lab/operator.js';
-import { fiveHostNames } from './lab/places.js';
-import { story } from './lab/story.js';
+import { fiveHostNames } from './lab/paths.js';
 
 const seed = process.env.ETCD_AGENT_TEST_SEED ?? '1';
 const count = Number(process.env.ETCD_AGENT_TEST_ROUNDS ?? '10');
 const roundMsMax = 180_000;
 
-await story(() => {}, tell, { names: fiveHostNames, equip: () => fromPackage });
+await hostSuite(() => {}, defineTests, { names: fiveHostNames, equip: () => fromPackage });
 
-function tell(lab: Lab): void {
+function defineTests(lab: Lab): void {
   let world: HostsWorld;
   afterAll(() => world?.close());
   afterEach(({ task }) => {
     if (task.result?.state === 'fail')
-      told(`again: npm run test:hosts -- --seed ${seed} --rounds ${count} rounds`);
+      logProgress(`again: npm run test:hosts -- --seed ${seed} --rounds ${count} rounds`);
   });
 
   test('five agents bootstrap a cluster', async () => {
-    told(`random rounds: seed ${seed}, ${count} rounds`);
-    await initialise(lab, impatient);
+    logProgress(`random rounds: seed ${seed}, ${count} rounds`);
+    await initialise(lab, fastHealing);
     world = await HostsWorld.start(lab);
   });
 

@@ -7,15 +7,15 @@ import { startS3Front } from '../support/s3-front.js';
 import { credentialsText, s3Missing, s3NotRun, startS3Server } from '../support/s3-server.js';
 import { until } from './lab/commands.js';
 import { fromPackage, type Host } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { enrol, listening } from './lab/operator.js';
-import { checkout, runDir } from './lab/places.js';
+import { enrol, waitForAgentPort } from './lab/operator.js';
+import { checkout, runDir } from './lab/paths.js';
 import { relayIntoLab } from './lab/relay.js';
 import { property } from './lab/services.js';
-import { story } from './lab/story.js';
 
 if (s3Missing) test.skip(s3NotRun('uploads from a systemd host'), () => {});
-else await story(installEtcdctl, uploadFromSandbox, { names: ['etcd0'], equip: () => fromPackage });
+else await hostSuite(installEtcdctl, uploadFromSandbox, { names: ['etcd0'], equip: () => fromPackage });
 
 /** A test restore needs etcdctl, which Debian's etcd-server package does not include. */
 function installEtcdctl(host: Host): void {
@@ -52,7 +52,7 @@ function uploadFromSandbox(lab: Lab): void {
     writeFileSync(join(runDir, 'cluster.yaml'), JSON.stringify(topology));
     expect(await lab.coordinator(['init', '-f', join(runDir, 'cluster.yaml')])).toMatchObject({ code: 0 });
     await host.must('systemctl', 'enable', '--now', 'etcd-agent');
-    await listening(host);
+    await waitForAgentPort(host);
     await enrol(lab, host);
     expect(await lab.coordinator(['bootstrap', '--yes'])).toMatchObject({ code: 0 });
 

@@ -7,29 +7,29 @@ import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { scenarios } from '../scenarios/index.js';
 import { newDisk, powerCut, wipe } from '../worlds/hosts/faults.js';
-import { dataDir, HostsWorld, impatient, told } from '../worlds/hosts/hosts-world.js';
+import { dataDir, fastHealing, HostsWorld, logProgress } from '../worlds/hosts/hosts-world.js';
 import { isRunHere, runScenario } from '../worlds/hosts/run-scenario.js';
 import { Application } from './lab/application.js';
 import { until } from './lab/commands.js';
 import { walDir } from './lab/data-dir.js';
 import { fromPackage, type Host } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { connected, initialiseAsRunbook, listening, whole } from './lab/operator.js';
+import { connected, initialiseAsRunbook, waitForAgentPort, waitForHealthyCluster } from './lab/operator.js';
 import { newerAgentPackage } from './lab/packages.js';
-import { cut, mend } from './lab/partition.js';
-import { hostNames, runDir } from './lab/places.js';
+import { healPartitions, partitionNetwork } from './lab/partition.js';
+import { hostNames, runDir } from './lab/paths.js';
 import { repairFile } from './lab/repair.js';
 import { mainPid, property } from './lab/services.js';
-import { story } from './lab/story.js';
 
-await story(() => {}, tell, { equip: () => fromPackage });
+await hostSuite(() => {}, defineTests, { equip: () => fromPackage });
 
-function tell(lab: Lab): void {
+function defineTests(lab: Lab): void {
   let world: HostsWorld;
   afterAll(() => world?.close());
 
   test("the runbook's topology bootstraps with its unmodified cfssl files", async () => {
-    await initialiseAsRunbook(lab, impatient);
+    await initialiseAsRunbook(lab, fastHealing);
     world = await HostsWorld.start(lab);
     for (const name of hostNames) {
       const conf = await lab.host(name).must('cat', '/etc/etcd/etcd.conf');
@@ -40,29 +40,30 @@ function tell(lab: Lab): void {
 
   describe('a partitioned coordinator', () => {
     test('status reports all agents as unreachable, and a wiped member is repaired without the coordinator', async () => {
-      const struck = lab.host('etcd2');
+      const wipedHost = lab.host('etcd2');
       await world.round(
         async () => {
-          await cut(['coordinator'], hostNames);
-          await wipe(struck, 'killed');
+          await partitionNetwork(['coordinator'], hostNames);
+          await wipe(wipedHost, 'killed');
           const { code, stdout } = await lab.coordinator(['status']);
           for (const name of hostNames) expect(stdout).toContain(`the agent on ${name} cannot be reached`);
           expect(code).not.toBe(0);
           await until('the new member', 60_000, async () => {
-            const repaired = !existsSync(struck.path(repairFile)) && existsSync(struck.path(walDir(dataDir)));
+            const repaired =
+              !existsSync(wipedHost.path(repairFile)) && existsSync(wipedHost.path(walDir(dataDir)));
             return repaired ? { value: undefined } : { notYet: 'not healed' };
           });
-          await mend();
+          await healPartitions();
         },
-        { replaced: [struck] },
+        { replaced: [wipedHost] },
       );
     });
 
     test('a one-way partition from one host makes only that agent unreachable, and replaces no member', async () => {
       await world.round(async () => {
-        await cut(['etcd0'], ['coordinator'], { oneWay: true });
+        await partitionNetwork(['etcd0'], ['coordinator'], { oneWay: true });
         expect(await connected(lab)).toEqual({ etcd0: false, etcd1: true, etcd2: true });
-        await mend();
+        await healPartitions();
       });
     });
   });
@@ -84,7 +85,7 @@ function tell(lab: Lab): void {
         });
         expect((await clone.run('systemctl', 'start', 'etcd')).code).toBe(1);
         expect(await property(clone, 'etcd', 'ExecMainStartTimestampMonotonic')).toBe('0');
-        await whole(lab);
+        await waitForHealthyCluster(lab);
       });
       expect(await mainPid(etcd0, 'etcd')).toBe(pid);
       await clone.powerCut();
@@ -93,8 +94,8 @@ function tell(lab: Lab): void {
 
   describe('a separate data volume', () => {
     const host = () => lab.host('etcd1');
-    const accepted = async () => {
-      await saysItWaits(lab, host(), /accept-disk/);
+    const acceptDisk = async () => {
+      await waitForExplanation(lab, host(), /accept-disk/);
       expect(await lab.coordinator(['node', 'accept-disk', host().name])).toMatchObject({ code: 0 });
     };
 
@@ -102,7 +103,7 @@ function tell(lab: Lab): void {
       await world.round(
         async () => {
           await newDisk(host(), 512);
-          await accepted();
+          await acceptDisk();
         },
         { replaced: [host()] },
       );
@@ -115,7 +116,7 @@ function tell(lab: Lab): void {
           const state = await property(host(), 'etcd', 'ActiveState');
           return state === 'failed' ? { value: state } : { notYet: state };
         });
-        await saysItWaits(lab, host(), /space/);
+        await waitForExplanation(lab, host(), /space/);
         await host().must('rm', `${dataDir}/filler`);
       });
     });
@@ -124,7 +125,7 @@ function tell(lab: Lab): void {
       await world.round(
         async () => {
           await powerCut(host(), 0);
-          await accepted();
+          await acceptDisk();
         },
         { replaced: [host()] },
       );
@@ -147,10 +148,10 @@ function tell(lab: Lab): void {
         copyFileSync(deb, host.path('/root/newer.deb'));
         await host.runWith({ timeoutMs: 300_000 }, 'dpkg', '-i', '/root/newer.deb');
         expect(await host.must('etcd-agent', '--version')).toBe(version);
-        await listening(host);
+        await waitForAgentPort(host);
       }
-      for (const host of lab.hosts) await busy.writesThrough(host, performance.now(), 60_000);
-      told(`upgrade: ${busy.count} writes, longest pause ${busy.longestGapMs(beganMs)} ms`);
+      for (const host of lab.hosts) await busy.waitForWrite(host, performance.now(), 60_000);
+      logProgress(`upgrade: ${busy.count} writes, longest pause ${busy.longestGapMs(beganMs)} ms`);
     });
     for (const host of lab.hosts) expect(await busy.missingOn(host)).toEqual([]);
     expect(await pids('etcd')).toEqual(etcds);
@@ -164,7 +165,7 @@ function tell(lab: Lab): void {
 }
 
 /** Waits until `explain` for the host matches the pattern. */
-async function saysItWaits(lab: Lab, host: Host, what: RegExp): Promise<void> {
+async function waitForExplanation(lab: Lab, host: Host, what: RegExp): Promise<void> {
   await until(`explain says ${what}`, 60_000, async () => {
     const { stdout } = await lab.coordinator(['explain', host.name]);
     return what.test(stdout) ? { value: undefined } : { notYet: stdout };

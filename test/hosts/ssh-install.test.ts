@@ -7,13 +7,13 @@ import { basename, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { until } from './lab/commands.js';
 import type { Host } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { healthy, initialise, listening } from './lab/operator.js';
-import { hostAddresses } from './lab/places.js';
+import { healthy, initialise, waitForAgentPort } from './lab/operator.js';
+import { hostAddresses } from './lab/paths.js';
 import { mainPid, property } from './lab/services.js';
 import { holdPackages, putIntoRepository, smallDeb } from './lab/small-deb.js';
 import * as ssh from './lab/ssh.js';
-import { story } from './lab/story.js';
 
 interface Row {
   readonly node: string;
@@ -30,13 +30,13 @@ interface Row {
 }
 
 // Each host has this checkout, no agent, and no package lists.
-await story((host) => {
+await hostSuite((host) => {
   rmSync(host.path('/usr/bin/etcd-agent'));
   // Simulates a host that has never been online. Reading the lists would take apt several seconds.
   rmSync(host.path('/var/lib/apt/lists'), { recursive: true });
-}, tell);
+}, defineTests);
 
-function tell(lab: Lab): void {
+function defineTests(lab: Lab): void {
   const [etcd0, etcd1, etcd2] = [lab.host('etcd0'), lab.host('etcd1'), lab.host('etcd2')];
   const before = developersFiles();
   const options = (deb: string) => ['--package', deb, '--ssh-config', ssh.sshConfig, '-o', 'json'];
@@ -60,7 +60,7 @@ function tell(lab: Lab): void {
     await etcd1.must('useradd', '--create-home', '--shell', '/bin/bash', 'ann');
     await Promise.all([etcd0, etcd1].map(ssh.startSshd));
     for (const host of [etcd0, etcd2]) await ssh.authorise(host, 'root');
-    await ssh.makeKnown(etcd0);
+    await ssh.addKnownHost(etcd0);
   });
 
   test('the three commands that --manual prints install the agent without ssh', async () => {
@@ -81,42 +81,42 @@ function tell(lab: Lab): void {
       const output = await etcd0.runWith({ input: input[given] }, 'bash', '-c', `cd /root && ${line}`);
       expect(output, output.stderr).toMatchObject({ code: 0 });
     }
-    await listening(etcd0);
+    await waitForAgentPort(etcd0);
   });
 
   describe('failures on a single host', () => {
     test('an unknown host key and a missing sshd are reported per host, and the third host succeeds', async () => {
-      const seen = await install();
-      expect(seen.code).toBe(7);
-      expect(seen.etcd0).toMatchObject({
+      const report = await install();
+      expect(report.code).toBe(7);
+      expect(report.etcd0).toMatchObject({
         result: 'unchanged',
         kept: ['etcd-agent 0.1.0', 'has the join token', 'runs'],
       });
-      expect(seen.etcd1).toMatchObject({
+      expect(report.etcd1).toMatchObject({
         result: 'failed',
         error: { exit: 'identity', what: expect.stringContaining('host key of etcd1 is unknown') },
       });
-      expect(seen.etcd2).toMatchObject({ result: 'failed', error: { exit: 'unreachable' } });
-      expect(seen.stderr).toContain(`connect once with ssh -F ${ssh.sshConfig} ${etcd1.address} `);
-      await ssh.makeKnown(etcd1);
+      expect(report.etcd2).toMatchObject({ result: 'failed', error: { exit: 'unreachable' } });
+      expect(report.stderr).toContain(`connect once with ssh -F ${ssh.sshConfig} ${etcd1.address} `);
+      await ssh.addKnownHost(etcd1);
       await ssh.startSshd(etcd2);
-      await ssh.makeKnown(etcd2);
+      await ssh.addKnownHost(etcd2);
     });
 
     test('a rejected key is reported as an authentication failure', async () => {
-      const seen = await install('etcd1');
-      expect(seen).toMatchObject({
+      const report = await install('etcd1');
+      expect(report).toMatchObject({
         code: 7,
         etcd1: { error: { what: expect.stringContaining('authentication to etcd1 failed') } },
       });
-      expect(seen.etcd1.error?.next).toContain('ssh-add');
+      expect(report.etcd1.error?.next).toContain('ssh-add');
       await ssh.authorise(etcd1, 'ann');
     });
 
     test('install is refused before any copy if sudo requires a password', async () => {
       etcd1.write('/etc/sudoers.d/ann', 'ann ALL=(ALL) ALL\n');
-      const seen = await install('etcd1');
-      expect(seen).toMatchObject({
+      const report = await install('etcd1');
+      expect(report).toMatchObject({
         code: 6,
         etcd1: { steps: [], error: { next: expect.stringContaining('NOPASSWD') } },
       });
@@ -134,20 +134,20 @@ function tell(lab: Lab): void {
       /^ssh .* -- 192\.168\.124\.23 sudo -n etcd-agent enrol --token-file - {4}# the join token/m,
     );
     expect(stdout).toMatch(/^ssh .* -- 192\.168\.124\.24 etcd-agent enrol --token-file -/m);
-    expect(await ssh.roomsOn(etcd1)).toEqual([]);
+    expect(await ssh.uploadDirsOn(etcd1)).toEqual([]);
     expect((await etcd1.run('dpkg-query', '-W', 'etcd-agent')).code).not.toBe(0);
   });
 
   describe('interruptions', () => {
     const copying = (host: Host) =>
       until('a copy is in progress', 120_000, async () => {
-        const rooms = await ssh.roomsOn(host);
+        const dirs = await ssh.uploadDirsOn(host);
         const copies = await ssh.processesOn(host, 'sftp-held');
-        return rooms.length > 0 && copies.length > 0 ? { value: true } : { notYet: `${rooms} ${copies}` };
+        return dirs.length > 0 && copies.length > 0 ? { value: true } : { notYet: `${dirs} ${copies}` };
       });
 
     test('a connection that is lost during the copy fails the install and leaves no files on the host', async () => {
-      await ssh.holdCopies(etcd1);
+      await ssh.pauseCopies(etcd1);
       const running = ssh.startCoordinator(lab, ['install', 'etcd1', ...options(deb)]);
       await copying(etcd1);
       await ssh.cutConnections(etcd1, 'ann');
@@ -155,7 +155,7 @@ function tell(lab: Lab): void {
       expect(code).toBe(5);
       expect(stdout).toContain('connection to etcd1 was lost');
       expect(stderr).toContain('run the same command again');
-      expect(await ssh.roomsOn(etcd1)).toEqual([]);
+      expect(await ssh.uploadDirsOn(etcd1)).toEqual([]);
     });
 
     test('a killed coordinator leaves an upload directory, which the next run removes', async () => {
@@ -163,24 +163,24 @@ function tell(lab: Lab): void {
       await copying(etcd1);
       running.kill('SIGKILL');
       await running.ended;
-      const [left] = await ssh.roomsOn(etcd1);
+      const [left] = await ssh.uploadDirsOn(etcd1);
       const itsCopies = await ssh.processesOn(etcd1, 'sftp-held');
       const next = ssh.startCoordinator(lab, ['install', 'etcd1', ...options(deb)]);
       // Once the copy has started, the coordinator knows its upload directory.
       await until('the next run copies into its own upload directory', 120_000, async () => {
-        const rooms = await ssh.roomsOn(etcd1);
+        const dirs = await ssh.uploadDirsOn(etcd1);
         const copies = (await ssh.processesOn(etcd1, 'sftp-held')).filter(
           (each) => !itsCopies.includes(each),
         );
-        const isOwn = rooms.length === 1 && rooms[0] !== left;
-        return isOwn && copies.length > 0 ? { value: true } : { notYet: `${rooms} ${copies}` };
+        const isOwn = dirs.length === 1 && dirs[0] !== left;
+        return isOwn && copies.length > 0 ? { value: true } : { notYet: `${dirs} ${copies}` };
       });
       next.kill('SIGINT');
       const { code, stderr } = await next.ended;
       expect(code).toBe(130);
       expect(stderr).toContain('run the same command again');
-      expect(await ssh.roomsOn(etcd1)).toEqual([]);
-      await ssh.letCopiesGo(etcd1);
+      expect(await ssh.uploadDirsOn(etcd1)).toEqual([]);
+      await ssh.resumeCopies(etcd1);
     });
 
     test('if the coordinator is killed while the package manager runs, the host finishes and cleans up', async () => {
@@ -188,7 +188,7 @@ function tell(lab: Lab): void {
       const running = ssh.startCoordinator(lab, ['install', 'etcd1', ...options(deb)]);
       await until('the package is unpacked', 120_000, async () => {
         const scripts = await ssh.processesOn(etcd1, 'etcd-agent.postinst');
-        return scripts.length > 0 ? { value: true } : { notYet: running.said() };
+        return scripts.length > 0 ? { value: true } : { notYet: running.progress() };
       });
       running.kill('SIGKILL');
       await running.ended;
@@ -196,9 +196,9 @@ function tell(lab: Lab): void {
       await etcd1.must('rm', holdPackages);
       await until('the package is installed and the upload is removed', 120_000, async () => {
         const { stdout } = await etcd1.run('dpkg', '--status', 'etcd-agent');
-        const rooms = await ssh.roomsOn(etcd1);
-        const whole = stdout.includes('install ok installed') && rooms.length === 0;
-        return whole ? { value: true } : { notYet: `${stdout} ${rooms}` };
+        const dirs = await ssh.uploadDirsOn(etcd1);
+        const isComplete = stdout.includes('install ok installed') && dirs.length === 0;
+        return isComplete ? { value: true } : { notYet: `${stdout} ${dirs}` };
       });
     });
   });
@@ -208,22 +208,22 @@ function tell(lab: Lab): void {
 
     test('runs only the steps that each host still needs', async () => {
       token = (await lab.coordinator(['token', 'etcd2'])).stdout.trim();
-      const seen = await install();
-      expect(seen.stderr).not.toContain('error:');
-      expect(seen.code).toBe(0);
-      expect(seen.etcd0).toMatchObject({ result: 'unchanged', steps: ['answer'] });
-      expect(seen.etcd1).toMatchObject({ result: 'enrolled', steps: ['token', 'enable', 'answer'] });
-      expect(seen.etcd2).toMatchObject({
+      const report = await install();
+      expect(report.stderr).not.toContain('error:');
+      expect(report.code).toBe(0);
+      expect(report.etcd0).toMatchObject({ result: 'unchanged', steps: ['answer'] });
+      expect(report.etcd1).toMatchObject({ result: 'enrolled', steps: ['token', 'enable', 'answer'] });
+      expect(report.etcd2).toMatchObject({
         result: 'installed',
         version: '0.1.0',
         steps: ['copy', 'install', 'token', 'enable', 'answer'],
       });
-      expect(seen.stderr).toMatch(
+      expect(report.stderr).toMatch(
         /next: coordinator --state \S+ check, then coordinator --state \S+ bootstrap/,
       );
       for (const host of lab.hosts) {
         expect(await property(host, 'etcd-agent', 'UnitFileState')).toBe('enabled');
-        expect(await ssh.roomsOn(host)).toEqual([]);
+        expect(await ssh.uploadDirsOn(host)).toEqual([]);
       }
     });
 
@@ -260,9 +260,9 @@ function tell(lab: Lab): void {
     });
 
     test('changes nothing once all hosts are installed', async () => {
-      const seen = await install();
-      expect(seen.code).toBe(0);
-      for (const row of [seen.etcd0, seen.etcd1, seen.etcd2]) {
+      const report = await install();
+      expect(report.code).toBe(0);
+      for (const row of [report.etcd0, report.etcd1, report.etcd2]) {
         expect(row).toMatchObject({ result: 'unchanged', kept: ['etcd-agent 0.1.0', 'enrolled', 'runs'] });
       }
     });
@@ -281,12 +281,12 @@ function tell(lab: Lab): void {
       const words = ['install', 'etcd0', '--repo', '--ssh-config', ssh.sshConfig];
       const fromRepository = await lab.coordinator(words);
       expect(fromRepository.stdout).toMatch(/^etcd0 .* upgraded .* 0\.1\.1 .* was 0\.1\.0/m);
-      const seen = await install();
-      expect(seen.code).toBe(0);
-      expect(seen.etcd0).toMatchObject({ result: 'unchanged', version: '0.1.1' });
-      for (const row of [seen.etcd1, seen.etcd2])
+      const report = await install();
+      expect(report.code).toBe(0);
+      expect(report.etcd0).toMatchObject({ result: 'unchanged', version: '0.1.1' });
+      for (const row of [report.etcd1, report.etcd2])
         expect(row).toMatchObject({ result: 'upgraded', version: '0.1.1' });
-      expect(seen.stderr).toMatch(/next: coordinator --state \S+ status/);
+      expect(report.stderr).toMatch(/next: coordinator --state \S+ status/);
       expect(await pids('etcd')).toEqual(etcds);
       for (const [at, pid] of (await pids('etcd-agent')).entries()) expect(pid).not.toBe(agents[at]);
       await healthy(lab);
@@ -294,8 +294,8 @@ function tell(lab: Lab): void {
 
     test('a downgrade is refused', async () => {
       deb = await smallDeb('0.1.0');
-      const seen = await install('etcd1');
-      expect(seen).toMatchObject({
+      const report = await install('etcd1');
+      expect(report).toMatchObject({
         code: 6,
         etcd1: { steps: [], error: { what: expect.stringContaining('newer') } },
       });

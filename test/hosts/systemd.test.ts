@@ -8,14 +8,31 @@ import { describe, expect, test } from 'vitest';
 import { etcdBinaries, etcdVersions } from '../support/index.js';
 import { until } from './lab/commands.js';
 import type { Host } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { agentSeen, check, enrol, health, healthy, initialise, listening, unitOf } from './lab/operator.js';
-import { checkoutInHost, hostNames, nodeInHost, runDir } from './lab/places.js';
-import { another, asExpected, callServices, expectRefused, kill, mainPid, property } from './lab/services.js';
-import { story } from './lab/story.js';
+import {
+  check,
+  enrol,
+  health,
+  healthy,
+  initialise,
+  probeAgent,
+  unitOf,
+  waitForAgentPort,
+} from './lab/operator.js';
+import { checkoutInHost, hostNames, nodeInHost, runDir } from './lab/paths.js';
+import {
+  asExpected,
+  callServices,
+  expectRefused,
+  kill,
+  mainPid,
+  property,
+  waitForNewPid,
+} from './lab/services.js';
 
 const dataDir = '/var/lib/etcd/default.etcd';
-const deafDropIn = '/etc/systemd/system/etcd.service.d/90-deaf.conf';
+const ignoredSignalDropIn = '/etc/systemd/system/etcd.service.d/90-deaf.conf';
 const etcdConf = '/etc/etcd/etcd.conf';
 const watchdogDropIn = '/etc/systemd/system/etcd-agent.service.d/90-watchdog.conf';
 const brokenDropIn = '/etc/systemd/system/etcd.service.d/zzz-broken.conf';
@@ -26,7 +43,7 @@ const centosUnit = readFileSync(join(import.meta.dirname, 'testdata', 'centos7-e
 
 // All hosts have Debian's etcd package. etcd0 passes a flag through /etc/default/etcd, and etcd1 has a unit with its
 // own flags. etcd2 has no unit, as with an etcd from a tarball, and the unit name is masked.
-await story(
+await hostSuite(
   (host) => {
     // Simulates a host whose package manager needs a proxy. The proxy's port is closed.
     host.write(
@@ -40,11 +57,11 @@ await story(
       rmSync(host.path('/etc/init.d/etcd'), { force: true });
     }
   },
-  tell,
+  defineTests,
   { equip: () => ({ layers: ['agent'], checkout: 'aside' }) },
 );
 
-function tell(lab: Lab): void {
+function defineTests(lab: Lab): void {
   const [etcd0, etcd1, etcd2] = [lab.host('etcd0'), lab.host('etcd1'), lab.host('etcd2')];
 
   describe('before the bootstrap', () => {
@@ -79,7 +96,7 @@ function tell(lab: Lab): void {
     test('check enrolls the three agents with their tokens and reports the problems of each etcd.service', async () => {
       await initialise(lab);
       for (const host of lab.hosts) {
-        await listening(host);
+        await waitForAgentPort(host);
         await enrol(lab, host);
       }
       const { code, findings } = await check(lab);
@@ -160,7 +177,7 @@ function tell(lab: Lab): void {
     async function useBinary(host: Host, binary: string): Promise<void> {
       host.write('/etc/etcd-agent/agent.yaml', `etcdBinary: ${binary}\n`);
       await host.must('systemctl', 'restart', 'etcd-agent');
-      await listening(host);
+      await waitForAgentPort(host);
     }
 
     test('refuses ETCD_MEMORY_MLOCK, because etcd.service may not lock its database', async () => {
@@ -418,7 +435,7 @@ function tell(lab: Lab): void {
 
     test('kills an etcd that does not exit by the deadline, and reports the signal', async () => {
       // etcd ignores this signal.
-      etcd2.write(deafDropIn, '[Service]\nKillSignal=SIGWINCH\n');
+      etcd2.write(ignoredSignalDropIn, '[Service]\nKillSignal=SIGWINCH\n');
       await etcd2.must('systemctl', 'daemon-reload');
       const states = await callServices(etcd2, `await services.stop(500); await see('killed');`);
       expect(states.killed).toEqual({
@@ -428,7 +445,7 @@ function tell(lab: Lab): void {
         exitsInARow: 0,
         enabled: 'yes',
       });
-      await etcd2.must('rm', deafDropIn);
+      await etcd2.must('rm', ignoredSignalDropIn);
       await etcd2.must('systemctl', 'daemon-reload');
       await callServices(etcd2, verifyAndStart);
       await healthy(lab);
@@ -495,7 +512,7 @@ function tell(lab: Lab): void {
 
   test('healing is resumed', async () => {
     await etcd2.must('systemctl', 'start', 'etcd-agent');
-    await until('the agent is back', 60_000, async () => agentSeen(lab, 'etcd2'));
+    await until('the agent is back', 60_000, async () => probeAgent(lab, 'etcd2'));
     expect(await lab.coordinator(['heal', 'resume'])).toMatchObject({ code: 0 });
   });
 
@@ -551,23 +568,27 @@ function tell(lab: Lab): void {
     });
 
     test('the watchdog restarts a suspended agent and one with a stalled loop, but not etcd', async () => {
-      const short = async (host: Host) => {
+      const shortenWatchdog = async (host: Host) => {
         host.write(watchdogDropIn, '[Service]\nWatchdogSec=8s\n');
         await host.must('systemctl', 'daemon-reload');
         await host.must('systemctl', 'restart', 'etcd-agent');
         expect(await property(host, 'etcd-agent', 'WatchdogUSec')).toBe('8s');
       };
-      const ended = async (host: Host, harm: (pid: string) => string, limitMs: number) => {
-        await short(host);
+      const expectWatchdogRestart = async (
+        host: Host,
+        faultCommand: (pid: string) => string,
+        limitMs: number,
+      ) => {
+        await shortenWatchdog(host);
         const [agent, etcd] = [await mainPid(host, 'etcd-agent'), await mainPid(host, 'etcd')];
         const began = performance.now();
-        await host.must('sh', '-c', harm(agent));
-        await another(host, 'etcd-agent', agent, limitMs);
+        await host.must('sh', '-c', faultCommand(agent));
+        await waitForNewPid(host, 'etcd-agent', agent, limitMs);
         process.stderr.write(
           `hosts: ${host.name}: the watchdog took ${Math.round(performance.now() - began)} ms\n`,
         );
         await host.must('sh', '-c', `[ ! -p ${etcdConf} ] || rm ${etcdConf}`);
-        await until('the agent is back', 60_000, async () => agentSeen(lab, host.name));
+        await until('the agent is back', 60_000, async () => probeAgent(lab, host.name));
         expect(await mainPid(host, 'etcd')).toBe(etcd);
         expect(await property(host, 'etcd-agent', 'NRestarts')).toBe('1');
         const log = await host.must('journalctl', '-u', 'etcd-agent', '-o', 'cat');
@@ -578,16 +599,16 @@ function tell(lab: Lab): void {
         return log;
       };
       const [, log] = await Promise.all([
-        ended(etcd0, (pid) => `kill -STOP ${pid}`, 60_000),
+        expectWatchdogRestart(etcd0, (pid) => `kill -STOP ${pid}`, 60_000),
         // Reading the FIFO blocks forever, so the agent's loop stalls while the event loop keeps running.
-        ended(etcd1, () => `rm ${etcdConf} && mkfifo ${etcdConf}`, 120_000),
+        expectWatchdogRestart(etcd1, () => `rm ${etcdConf} && mkfifo ${etcdConf}`, 120_000),
       ]);
       expect(log).toContain('the agent is hung');
       await until('etcd.conf is recreated', 30_000, async () =>
         asExpected(`${(await etcd1.run('test', '-f', etcdConf)).code}`, '0'),
       );
       for (const name of hostNames)
-        await until('the agent is back', 60_000, async () => agentSeen(lab, name));
+        await until('the agent is back', 60_000, async () => probeAgent(lab, name));
     });
   });
 
@@ -617,7 +638,7 @@ function tell(lab: Lab): void {
       const before = await mainPid(etcd1, 'etcd');
       await etcd1.must('systemctl', 'restart', 'etcd-agent');
       await kill(etcd1, 'etcd-agent');
-      await until('the agent is back', 60_000, async () => agentSeen(lab, 'etcd1'));
+      await until('the agent is back', 60_000, async () => probeAgent(lab, 'etcd1'));
       expect(await property(etcd1, 'etcd-agent', 'NRestarts')).toBe('1');
       expect(await mainPid(etcd1, 'etcd')).toBe(before);
     });
@@ -627,7 +648,7 @@ function tell(lab: Lab): void {
       await etcd1.must('systemctl', 'stop', 'etcd-agent');
       const before = await mainPid(etcd1, 'etcd');
       await kill(etcd1, 'etcd');
-      await another(etcd1, 'etcd', before);
+      await waitForNewPid(etcd1, 'etcd', before);
       await etcd1.must('systemctl', 'start', 'etcd-agent');
       await healthy(lab);
     });
@@ -651,7 +672,7 @@ function tell(lab: Lab): void {
       await etcd0.shutDown();
       await etcd0.boot();
       await healthy(lab);
-      await until('the agent is back', 60_000, async () => agentSeen(lab, 'etcd0'));
+      await until('the agent is back', 60_000, async () => probeAgent(lab, 'etcd0'));
     });
   });
 }

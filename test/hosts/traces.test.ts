@@ -5,13 +5,13 @@
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { must, run } from './lab/commands.js';
-import { awaitTheEnd, isKilledRun, killedRun } from './lab/killed-run.js';
-import { fiveHostNames, labNamespace, namespaceOf } from './lab/places.js';
-import { story } from './lab/story.js';
+import { hostSuite } from './lab/host-suite.js';
+import { isKilledRun, killedRun, runUntilKilled } from './lab/killed-run.js';
+import { fiveHostNames, labNamespace, namespaceOf } from './lab/paths.js';
 import { labProcesses, traces } from './lab/traces.js';
 
 /** Addresses reserved for documentation. No machine has them, and a route lookup sends no packet. */
-const elsewhere = ['192.0.2.1', '2001:db8::1'];
+const outsideAddresses = ['192.0.2.1', '2001:db8::1'];
 
 interface Link {
   readonly ifname: string;
@@ -21,12 +21,12 @@ interface Link {
 }
 
 if (isKilledRun) {
-  test('waits until it is killed', awaitTheEnd, 600_000);
+  test('waits until it is killed', runUntilKilled, 600_000);
 } else {
   const file = fileURLToPath(import.meta.url);
   const booting = await killedRun(file, 'booting');
   const atWork = booting && (await killedRun(file, 'atWork'));
-  await story(
+  await hostSuite(
     () => {},
     (lab) => {
       test('a run that is killed while its hosts boot leaves resources behind, but does not block the next run', () => {
@@ -49,7 +49,7 @@ if (isKilledRun) {
             const routes = JSON.parse(await ip(family, 'route', 'show', 'table', 'all')) as { dst: string }[];
             expect(routes.filter(({ dst }) => dst === 'default')).toEqual([]);
           }
-          for (const address of elsewhere) {
+          for (const address of outsideAddresses) {
             const asked = await run('ip', ['-n', namespace, 'route', 'get', address]);
             expect(asked.stderr).toContain('unreachable');
           }

@@ -7,26 +7,26 @@ import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
-import { impatient } from '../worlds/hosts/hosts-world.js';
+import { fastHealing } from '../worlds/hosts/hosts-world.js';
 import { Application } from './lab/application.js';
 import { until } from './lab/commands.js';
-import { etcdWanted } from './lab/etcd-wanted.js';
+import { setEtcdSource } from './lab/etcd-source.js';
 import { fromPackage, type Host } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { giveAddress, takeAddress } from './lab/network.js';
-import { enrol, healthy, initialise, listening, whole } from './lab/operator.js';
-import { checkout, runDir, subnet } from './lab/places.js';
-import { story } from './lab/story.js';
+import { addAddress, removeAddress } from './lab/network.js';
+import { enrol, healthy, initialise, waitForAgentPort, waitForHealthyCluster } from './lab/operator.js';
+import { checkout, runDir, subnet } from './lab/paths.js';
 
 /** An unused address in the lab's subnet. */
-const elsewhere = '192.168.124.33';
+const newAddress = '192.168.124.33';
 const current = '/usr/local/lib/etcd-agent/etcd/current/etcd';
 
-await story(
+await hostSuite(
   // Restoring a snapshot needs etcdctl, which Debian ships in etcd-client and not in etcd-server.
   (host) =>
     copyFileSync(join(checkout, '.cache', 'etcd', '3.4.23', 'etcdctl'), host.path('/usr/bin/etcdctl')),
-  tell,
+  defineTests,
   { equip: () => fromPackage },
 );
 
@@ -35,7 +35,7 @@ interface Agent {
   readonly pendingRestart: unknown;
 }
 
-function tell(lab: Lab): void {
+function defineTests(lab: Lab): void {
   let application: Application | undefined;
   afterAll(() => application?.close());
   const upgrade = () =>
@@ -48,7 +48,7 @@ function tell(lab: Lab): void {
     return JSON.parse(stdout) as Awaited<ReturnType<typeof status>>;
   }
 
-  function changesOver(hosts: readonly Host[]): Promise<Host> {
+  function waitForBinarySwitch(hosts: readonly Host[]): Promise<Host> {
     return until('a host switches binaries', 120_000, async () => {
       const host = hosts.find((each) => existsSync(each.path(current)));
       return host === undefined ? { notYet: 'none has' } : { value: host };
@@ -57,9 +57,9 @@ function tell(lab: Lab): void {
 
   test('three members run etcd 3.4, and none has a pending restart', async () => {
     await Promise.all(lab.hosts.map((host) => host.must('systemctl', 'enable', '--now', 'etcd-agent')));
-    await initialise(lab, impatient);
+    await initialise(lab, fastHealing);
     for (const host of lab.hosts) {
-      await listening(host);
+      await waitForAgentPort(host);
       await enrol(lab, host);
     }
     expect(await lab.coordinator(['bootstrap', '--yes'])).toMatchObject({ code: 0 });
@@ -73,15 +73,15 @@ function tell(lab: Lab): void {
 
   test('upgrade resumes after a host loses power while switching binaries', async () => {
     const { file, sha256 } = etcdArchive(runDir, '3.5.37');
-    await etcdWanted(lab, `{ from: file, file: "${file}", sha256: "${sha256}" }`);
+    await setEtcdSource(lab, `{ from: file, file: "${file}", sha256: "${sha256}" }`);
     const running = upgrade();
-    const first = await changesOver(lab.hosts);
-    const second = await changesOver(lab.hosts.filter((host) => host !== first));
+    const first = await waitForBinarySwitch(lab.hosts);
+    const second = await waitForBinarySwitch(lab.hosts.filter((host) => host !== first));
     await second.powerCut();
     const { code, stderr } = await running;
     expect(code, stderr).not.toBe(0);
     await second.boot();
-    await listening(second);
+    await waitForAgentPort(second);
     await healthy(lab);
     const again = await upgrade();
     expect(again.code, again.stderr).toBe(0);
@@ -92,16 +92,16 @@ function tell(lab: Lab): void {
 
   test('an address change resumes after a power cut, even though the old address is gone', async () => {
     const host = lab.hosts[1]!;
-    await giveAddress(host.name, elsewhere);
+    await addAddress(host.name, newAddress);
     const topology = join(runDir, 'cluster.yaml');
     const text = readFileSync(topology, 'utf8');
-    writeFileSync(topology, text.replace(`address: ${host.address}`, `address: ${elsewhere}`));
+    writeFileSync(topology, text.replace(`address: ${host.address}`, `address: ${newAddress}`));
     const apply = () => lab.coordinator(['apply', '-f', topology, '--yes'], { timeoutMs: 300_000 });
     const planned = await lab.coordinator(['apply', '-f', topology, '--dry-run']);
     expect(planned.stderr).toContain(`${subnet.application} is connected to ${host.name}`);
     const running = apply();
     await until('etcd.conf has the new address', 60_000, async () =>
-      readFileSync(host.path('/etc/etcd/etcd.conf'), 'utf8').includes(elsewhere)
+      readFileSync(host.path('/etc/etcd/etcd.conf'), 'utf8').includes(newAddress)
         ? { value: true }
         : { notYet: 'it has the old address' },
     );
@@ -109,23 +109,23 @@ function tell(lab: Lab): void {
     const { code, stderr } = await running;
     expect(code, stderr).not.toBe(0);
     // When an interface's primary address is removed, Linux also removes its other addresses in that subnet.
-    await takeAddress(host.name);
-    await giveAddress(host.name, elsewhere);
+    await removeAddress(host.name);
+    await addAddress(host.name, newAddress);
     await host.boot();
-    await listening(host);
+    await waitForAgentPort(host);
     const again = await apply();
     expect(again.code, again.stderr).toBe(0);
-    host.address = elsewhere;
-    await whole(lab);
+    host.address = newAddress;
+    await waitForHealthyCluster(lab);
     for (const each of lab.hosts) expect(await application!.missingOn(each), each.name).toEqual([]);
   });
 
   test('restart --reboot reboots every host, and the cluster is healthy with no lost writes', async () => {
     const running = lab.coordinator(['restart', '--reboot', '--yes'], { timeoutMs: 300_000 });
-    await Promise.all(lab.hosts.map((host) => host.rebooted()));
+    await Promise.all(lab.hosts.map((host) => host.completeReboot()));
     const { code, stderr } = await running;
     expect(code, stderr).toBe(0);
-    await whole(lab);
+    await waitForHealthyCluster(lab);
     for (const host of lab.hosts) expect(await application!.missingOn(host), host.name).toEqual([]);
   });
 }

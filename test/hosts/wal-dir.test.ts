@@ -2,21 +2,21 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { impatient } from '../worlds/hosts/hosts-world.js';
+import { fastHealing } from '../worlds/hosts/hosts-world.js';
 import { until } from './lab/commands.js';
 import { fromPackage } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { check, enrol, initialise, listening, whole } from './lab/operator.js';
-import { runDir } from './lab/places.js';
-import { another, asExpected, expectRefused, kill, mainPid, property } from './lab/services.js';
-import { story } from './lab/story.js';
+import { check, enrol, initialise, waitForAgentPort, waitForHealthyCluster } from './lab/operator.js';
+import { runDir } from './lab/paths.js';
+import { asExpected, expectRefused, kill, mainPid, property, waitForNewPid } from './lab/services.js';
 
 const dataDir = '/var/lib/etcd/default.etcd';
 const walDir = '/mnt/wal';
 
-await story(() => {}, tell, { equip: () => fromPackage });
+await hostSuite(() => {}, defineTests, { equip: () => fromPackage });
 
-function tell(lab: Lab): void {
+function defineTests(lab: Lab): void {
   const [etcd0, etcd1] = [lab.host('etcd0'), lab.host('etcd1')];
   const topology = join(runDir, 'cluster.yaml');
   const apply = async (edit: (text: string) => string) => {
@@ -26,11 +26,11 @@ function tell(lab: Lab): void {
 
   test('bootstrap refuses an unmounted WAL disk, and succeeds once it is mounted', async () => {
     await Promise.all(lab.hosts.map((host) => host.must('systemctl', 'enable', '--now', 'etcd-agent')));
-    await initialise(lab, impatient);
+    await initialise(lab, fastHealing);
     await apply((text) => text.replace(/^etcd:.*$/m, `$&\n  walDir: ${walDir}`));
     for (const host of lab.hosts) {
       await host.must('mkdir', '-p', walDir);
-      await listening(host);
+      await waitForAgentPort(host);
       await enrol(lab, host);
     }
     expect(await lab.coordinator(['bootstrap', '--yes'])).toMatchObject({ code: 6 });
@@ -56,7 +56,7 @@ function tell(lab: Lab): void {
     await etcd0.must('systemctl', 'stop', 'etcd-agent');
     const crashed = await mainPid(etcd0, 'etcd');
     await kill(etcd0, 'etcd');
-    await another(etcd0, 'etcd', crashed);
+    await waitForNewPid(etcd0, 'etcd', crashed);
     const cleared = await etcd0.must('cat', '/run/etcd-agent/cleared');
     const wal = await etcd0.must('realpath', `${dataDir}/member/wal`);
     await etcd0.must('systemctl', 'stop', 'etcd');
@@ -84,18 +84,18 @@ function tell(lab: Lab): void {
     await start();
     expect(await property(etcd0, 'etcd', 'ActiveState')).toBe('active');
     await etcd0.must('systemctl', 'start', 'etcd-agent');
-    await whole(lab);
+    await waitForHealthyCluster(lab);
   });
 
   test('the sandboxed agent repairs a lost WAL and moves a WAL', async () => {
-    const before = await whole(lab);
+    const before = await waitForHealthyCluster(lab);
     await etcd1.must('sh', '-c', `rm -r ${walDir}/*`);
     await until('a new member', 120_000, async () => {
-      const { etcd1: id } = await whole(lab);
+      const { etcd1: id } = await waitForHealthyCluster(lab);
       return id === before.etcd1 ? { notYet: `${id}` } : { value: id };
     });
     await apply((text) => text.replace(/^ {2}- name: etcd1\b.*$/m, `$&\n    walDir: ${walDir}/new`));
     expect(await etcd1.must('realpath', `${dataDir}/member/wal`)).toMatch(/^\/mnt\/wal\/new\//);
-    await whole(lab);
+    await waitForHealthyCluster(lab);
   });
 }

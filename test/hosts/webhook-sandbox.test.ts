@@ -7,16 +7,16 @@ import { expect, test } from 'vitest';
 import { listen, selfSignedCertificate } from '../support/s3-front.js';
 import { until } from './lab/commands.js';
 import { fromPackage } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { enrol, listening } from './lab/operator.js';
-import { runDir, subnet } from './lab/places.js';
+import { enrol, waitForAgentPort } from './lab/operator.js';
+import { runDir, subnet } from './lab/paths.js';
 import { relayIntoLab } from './lab/relay.js';
 import { property } from './lab/services.js';
-import { story } from './lab/story.js';
 
 const secret = 'Zq7confidential';
 
-await story(() => {}, postFromSandbox, { names: ['etcd0'], equip: () => fromPackage });
+await hostSuite(() => {}, postFromSandbox, { names: ['etcd0'], equip: () => fromPackage });
 
 function postFromSandbox(lab: Lab): void {
   test('the webhook worker runs in the sandbox and does not block a restart', async ({ onTestFinished }) => {
@@ -47,7 +47,7 @@ function postFromSandbox(lab: Lab): void {
     writeFileSync(join(runDir, 'cluster.yaml'), JSON.stringify(topology));
     expect(await lab.coordinator(['init', '-f', join(runDir, 'cluster.yaml')])).toMatchObject({ code: 0 });
     await host.must('systemctl', 'enable', '--now', 'etcd-agent');
-    await listening(host);
+    await waitForAgentPort(host);
     await enrol(lab, host);
     expect(await lab.coordinator(['bootstrap', '--yes'])).toMatchObject({ code: 0 });
     expect(await lab.coordinator(['webhook', 'test'])).toMatchObject({ code: 0 });

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { pasteNext } from '../support/advice.js';
-import { expectEnd, rotatingEtcd, type TestCluster, testCluster } from '../support/index.js';
+import { expectExit, rotatingEtcd, type TestCluster, testCluster } from '../support/index.js';
 
 let cluster: TestCluster;
 const run = (...args: string[]) => cluster.coordinator(args);
@@ -13,53 +13,53 @@ const restore = (target: string) => run('restore', target, '--yes', '--confirm',
 beforeAll(async () => {
   cluster = await testCluster({ nodes: 1, version: rotatingEtcd('3.5.30') });
   await cluster.prepare();
-  expectEnd(await cluster.bootstrap(), 0);
-  expectEnd(await run('snapshot', 'save', path('disabled.db')), 0);
+  expectExit(await cluster.bootstrap(), 0);
+  expectExit(await run('snapshot', 'save', path('disabled.db')), 0);
   return () => cluster.close();
 });
 
 test('dry runs change nothing, and check repeats the warnings of auth enable', async () => {
   const accessFindings = async () =>
     (await json('check')).findings.filter(({ check }: { check: string }) => check === 'access');
-  expectEnd(await run('auth', 'enable', '--dry-run'), 0, 'nothing was changed');
+  expectExit(await run('auth', 'enable', '--dry-run'), 0, 'nothing was changed');
   expect(await json('auth', 'status')).toMatchObject({ enabled: false, users: [] });
   expect(await accessFindings()).toEqual([]);
   const { warnings } = await json('auth', 'enable', '--yes');
   const risks = (warnings as string[]).filter((warning) => warning.startsWith('etcd '));
   expect(await accessFindings()).toMatchObject(risks.map((message) => ({ result: 'warn', message })));
-  expectEnd(await run('auth', 'disable', '--dry-run'), 0, 'nothing was changed');
+  expectExit(await run('auth', 'disable', '--dry-run'), 0, 'nothing was changed');
   expect(await json('auth', 'status')).toMatchObject({ enabled: true });
 });
 
 test('a restore that disables authentication is reported until it is enabled again', async () => {
-  expectEnd(
+  expectExit(
     await restore(path('disabled.db')),
     0,
     'after the restore, authentication is disabled',
     'since the restore, authentication is disabled',
   );
   const status = await run('status');
-  expectEnd(status, 3);
+  expectExit(status, 3);
   expect(status.stdout).toContain('authentication is disabled');
-  expectEnd(await pasteNext(status, '--yes'), 0);
-  expectEnd(await run('status'), 0);
+  expectExit(await pasteNext(status, '--yes'), 0);
+  expectExit(await run('status'), 0);
   expect(await json('auth', 'status')).toMatchObject({ enabled: true });
 });
 
 test('a missing user is reported for a new client and after a restore, and an undo clears the warning', async () => {
   const addUser = async (name: string) => {
-    expectEnd(await cluster.etcdctl(['user', 'add', `${name}:secret`]), 0);
-    expectEnd(await cluster.etcdctl(['user', 'grant-role', name, 'root']), 0);
+    expectExit(await cluster.etcdctl(['user', 'add', `${name}:secret`]), 0);
+    expectExit(await cluster.etcdctl(['user', 'grant-role', name, 'root']), 0);
   };
   await addUser('unchanged');
-  expectEnd(await run('snapshot', 'save', path('enabled.db')), 0);
-  expectEnd(await run('certs', 'client', 'app', '--out', path('app')), 0, 'next: etcdctl user add app');
+  expectExit(await run('snapshot', 'save', path('enabled.db')), 0);
+  expectExit(await run('certs', 'client', 'app', '--out', path('app')), 0, 'next: etcdctl user add app');
   await addUser('app');
   const restored = await restore(path('enabled.db'));
-  expectEnd(restored, 0, 'after the restore, user app is removed');
+  expectExit(restored, 0, 'after the restore, user app is removed');
   expect(restored.stderr).not.toMatch(/user unchanged|authentication is/);
   expect((await json('status')).authDrift.changes).toEqual(['since the restore, user app is removed']);
-  expectEnd(await pasteNext(restored, '--yes'), 6, 'etcdctl user add app');
-  expectEnd(await restore('undo'), 0);
-  expectEnd(await run('status'), 0);
+  expectExit(await pasteNext(restored, '--yes'), 6, 'etcdctl user add app');
+  expectExit(await restore('undo'), 0);
+  expectExit(await run('status'), 0);
 });

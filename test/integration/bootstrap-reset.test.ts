@@ -6,16 +6,16 @@ import { existsSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:f
 import { basename, dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
-  expectEnd,
-  expectWhole,
-  strikeAt,
+  expectBootstrapped,
+  expectExit,
+  injectFaultAt,
   type TestCluster,
   type TestNode,
   testCluster,
   waitFor,
 } from '../support/index.js';
 import { eventLines, newestEvent, quarantinesOn } from '../worlds/loopback/agent-record.js';
-import { askEtcd } from '../worlds/loopback/etcd-access.js';
+import { withEtcdAdmin } from '../worlds/loopback/etcd-access.js';
 import { backUpHost, powerOff, restoreHost } from '../worlds/loopback/faults.js';
 
 describe('an interrupted bootstrap --reset', () => {
@@ -29,7 +29,7 @@ describe('an interrupted bootstrap --reset', () => {
 
   test('resumes as a reset when bootstrap is rerun without --reset', async () => {
     // All three members have started, but the coordinator is killed before it sees them healthy.
-    await strikeAt(cluster, 'Wait until', 'begin', (coordinator) => coordinator.kill('SIGKILL'));
+    await injectFaultAt(cluster, 'Wait until', 'begin', (coordinator) => coordinator.kill('SIGKILL'));
     const before = cluster.record()!;
     expect(before.completedAt).toBeUndefined();
     await waitFor('every WAL to be seen', () =>
@@ -44,17 +44,17 @@ describe('an interrupted bootstrap --reset', () => {
     await broken.killEtcd();
     await old.startAgent();
 
-    const { struck } = await strikeAt(
+    const { injected } = await injectFaultAt(
       cluster,
       'Quarantine the data',
       'end',
       (coordinator) => coordinator.kill('SIGKILL'),
       ['--reset'],
     );
-    expect(struck).toBe(true);
+    expect(injected).toBe(true);
     expect(cluster.record()).toMatchObject({ bootstrapId: before.bootstrapId, resetting: true });
 
-    await expectWhole(cluster, await cluster.bootstrap());
+    await expectBootstrapped(cluster, await cluster.bootstrap());
     const after = cluster.record()!;
     expect(after.bootstrapId).not.toBe(before.bootstrapId);
     expect(after.members.map(({ memberId }) => memberId)).not.toEqual(
@@ -85,7 +85,7 @@ describe('an interrupted bootstrap --reset', () => {
     expect(old.etcdPids()).toEqual([]);
 
     // The fence survives an agent restart, even if no peer responds.
-    await old.endAgent();
+    await old.terminateAgent();
     for (const node of others) node.pauseAgent();
     mark = newestEvent(old);
     await old.startAgent();
@@ -94,12 +94,12 @@ describe('an interrupted bootstrap --reset', () => {
     for (const node of others) node.resumeAgent();
 
     // The coordinator must not send the new spec to a node that has data from the previous cluster.
-    expectEnd(await cluster.bootstrap(), 6, /earlier bootstrap \S+ is still in /, /token etcd2 --replace/);
+    expectExit(await cluster.bootstrap(), 6, /earlier bootstrap \S+ is still in /, /token etcd2 --replace/);
     expect(old.etcdPids()).toEqual([]);
     expect(dataOf(old)).toEqual(data);
     const { clusterId } = cluster.record()!;
     for (const node of others)
-      expect((await askEtcd(cluster, node, (admin) => admin.status())).clusterId).toBe(clusterId);
+      expect((await withEtcdAdmin(cluster, node, (admin) => admin.status())).clusterId).toBe(clusterId);
   });
 });
 
@@ -119,12 +119,12 @@ describe('a host reinstalled before its etcd first started', () => {
   const configuredOnly = async (triesLeft: number): Promise<TestNode> => {
     cluster = await testCluster({ nodes: 3 });
     await cluster.prepare();
-    const { struck } = await strikeAt(cluster, 'Configure', 'end', (coordinator) =>
+    const { injected } = await injectFaultAt(cluster, 'Configure', 'end', (coordinator) =>
       coordinator.kill('SIGKILL'),
     );
-    expect(struck).toBe(true);
+    expect(injected).toBe(true);
     const [, , node] = cluster.nodes;
-    await node!.endAgent();
+    await node!.terminateAgent();
     if (!existsSync(node!.dataDir) || triesLeft === 0) return node!;
     await cluster.close();
     return configuredOnly(triesLeft - 1);
@@ -134,8 +134,8 @@ describe('a host reinstalled before its etcd first started', () => {
     const node = await configuredOnly(5);
     rmSync(node.stateDir, { recursive: true });
     expect(existsSync(node.dataDir)).toBe(false);
-    await cluster.giveTokens([node.name]);
+    await cluster.installTokens([node.name]);
     await node.startAgent();
-    await expectWhole(cluster, await cluster.bootstrap());
+    await expectBootstrapped(cluster, await cluster.bootstrap());
   });
 });

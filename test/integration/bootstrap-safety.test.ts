@@ -6,12 +6,12 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync }
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
-  expectEnd,
-  expectWhole,
+  expectBootstrapped,
+  expectExit,
   fingerprint,
+  injectFaultAt,
   killAndWait,
   startProgram,
-  strikeAt,
   type TestCluster,
   type TestNode,
   testCluster,
@@ -33,7 +33,7 @@ describe('a foreign data directory', () => {
     writeFileSync(join(node!.dataDir, 'photos', 'holiday.jpg'), 'irreplaceable');
     const before = fingerprint(node!.dataDir);
     const outcome = await cluster.bootstrap();
-    expectEnd(outcome, 6, node!.name, 'photos', 'next:');
+    expectExit(outcome, 6, node!.name, 'photos', 'next:');
     expect(fingerprint(node!.dataDir)).toEqual(before);
     expect(cluster.record(), 'the bootstrap has not started').toBeUndefined();
     expect(cluster.etcdPids()).toEqual({ etcd0: undefined, etcd1: undefined });
@@ -46,7 +46,7 @@ describe('a foreign data directory', () => {
     const before = fingerprint(node!.dataDir);
     for (const more of [[], ['--reset']]) {
       const outcome = await cluster.bootstrap(...more);
-      expectEnd(outcome, 6, node!.name, `its WAL belongs to cluster ${clusterId}`, 'next:');
+      expectExit(outcome, 6, node!.name, `its WAL belongs to cluster ${clusterId}`, 'next:');
       expect(fingerprint(node!.dataDir)).toEqual(before);
     }
     expect(node!.etcdPids()).toEqual([]);
@@ -56,7 +56,7 @@ describe('a foreign data directory', () => {
     const [, node] = cluster.nodes;
     renameSync(node!.dataDir, `${node!.dataDir}.old`);
     const before = fingerprint(`${node!.dataDir}.old`);
-    await expectWhole(cluster, await cluster.bootstrap());
+    await expectBootstrapped(cluster, await cluster.bootstrap());
     expect(fingerprint(`${node!.dataDir}.old`)).toEqual(before);
   });
 });
@@ -68,8 +68,8 @@ describe('an unfinished bootstrap', () => {
     cluster = await testCluster({ nodes: 2 });
     await cluster.prepare();
     // The coordinator is killed before it sees the members healthy, so they have WALs but the record is incomplete.
-    const { struck } = await strikeAt(cluster, 'Start etcd', 'end', ({ kill }) => kill('SIGKILL'));
-    expect(struck).toBe(true);
+    const { injected } = await injectFaultAt(cluster, 'Start etcd', 'end', ({ kill }) => kill('SIGKILL'));
+    expect(injected).toBe(true);
     await waitFor('every WAL to be seen', () =>
       cluster.nodes.every((node) => node.confValue('ETCD_INITIAL_CLUSTER_STATE') === 'existing'),
     );
@@ -80,11 +80,11 @@ describe('an unfinished bootstrap', () => {
 
   test('does not start a member that lost its WAL, and neither does the agent', async () => {
     const [node] = cluster.nodes;
-    await node!.endAgent();
+    await node!.terminateAgent();
     await killAndWait(node!.etcdPid()!);
     renameSync(node!.dataDir, `${node!.dataDir}.lost`);
     await node!.startAgent();
-    expectEnd(await cluster.bootstrap(), 6, node!.name, 'acknowledged writes');
+    expectExit(await cluster.bootstrap(), 6, node!.name, 'acknowledged writes');
     expect(node!.etcdPids()).toEqual([]);
     expect(existsSync(join(node!.dataDir, 'member'))).toBe(false);
   });
@@ -94,7 +94,7 @@ describe('an unfinished bootstrap', () => {
     const [, other] = cluster.nodes;
     const before = cluster.record()!;
     const outcome = await cluster.bootstrap('--reset');
-    const record = await expectWhole(cluster, outcome);
+    const record = await expectBootstrapped(cluster, outcome);
     expect(record.bootstrapId).not.toBe(before.bootstrapId);
     expect(record.clusterId).not.toBe(before.clusterId);
     expect(record.generation).toBeGreaterThan(before.generation);
@@ -106,7 +106,7 @@ describe('an unfinished bootstrap', () => {
 
   test('refuses --reset once it has completed, and keeps the processes and the record', async () => {
     const before = { pids: cluster.etcdPids(), record: cluster.record() };
-    expectEnd(await cluster.bootstrap('--reset'), 6, 'already completed', 'live cluster');
+    expectExit(await cluster.bootstrap('--reset'), 6, 'already completed', 'live cluster');
     expect({ pids: cluster.etcdPids(), record: cluster.record() }).toEqual(before);
   });
 });
@@ -120,7 +120,7 @@ describe('a bootstrapped cluster', () => {
     // lost member.
     cluster.writeTopology(topologyOf(cluster));
     await cluster.prepare();
-    await expectWhole(cluster, await cluster.bootstrap());
+    await expectBootstrapped(cluster, await cluster.bootstrap());
   });
   afterAll(() => cluster.close());
 
@@ -129,25 +129,25 @@ describe('a bootstrapped cluster', () => {
     const { peer } = cluster.nodes[2]!.ports;
     const before = { pids: cluster.etcdPids(), record: cluster.record() };
     writeFileSync(file, topologyOf(cluster).replace(`peerPort: ${peer}`, `peerPort: ${peer + 1}`));
-    expectEnd(await cluster.bootstrap(), 6, 'revert your changes');
+    expectExit(await cluster.bootstrap(), 6, 'revert your changes');
     expect({ pids: cluster.etcdPids(), record: cluster.record() }).toEqual(before);
     writeFileSync(file, topologyOf(cluster));
   });
 
   test('in watch mode never starts a member that lost its data directory', async () => {
     const [, node] = cluster.nodes;
-    await node!.endAgent();
+    await node!.terminateAgent();
     await killAndWait(node!.etcdPid()!);
     rmSync(node!.dataDir, { recursive: true });
     await node!.startAgent();
     await waitFor('the agent to report watch mode', () => node!.agentLog().includes('mode is watch'));
-    expectEnd(await cluster.bootstrap(), 6, node!.name, 'acknowledged writes', 'next:');
+    expectExit(await cluster.bootstrap(), 6, node!.name, 'acknowledged writes', 'next:');
     // An empty directory, such as an unmounted mount point, is treated the same way.
     mkdirSync(node!.dataDir);
-    await node!.endAgent();
+    await node!.terminateAgent();
     await node!.startAgent();
-    expectEnd(await cluster.bootstrap(), 6, node!.name, 'acknowledged writes');
-    expectEnd(await cluster.bootstrap('--reset'), 6, 'already completed');
+    expectExit(await cluster.bootstrap(), 6, node!.name, 'acknowledged writes');
+    expectExit(await cluster.bootstrap('--reset'), 6, 'already completed');
     expect(readdirSync(node!.dataDir)).toEqual([]);
     expect(node!.etcdPids()).toEqual([]);
     expect((await cluster.coordinator(['status'])).code, 'the other two members are serving').toBe(3);

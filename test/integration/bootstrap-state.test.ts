@@ -5,8 +5,8 @@ import { cpSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import {
-  expectEnd,
-  expectWhole,
+  expectBootstrapped,
+  expectExit,
   fingerprint,
   type TestCluster,
   testCluster,
@@ -27,37 +27,37 @@ beforeAll(async () => {
 
 test('a dry run prints the plan and changes nothing on any host', async () => {
   const dirs = [cluster.stateDir, ...cluster.nodes.map(({ dir }) => dir)];
-  const look = () => dirs.map((dir) => fingerprint(dir, /agent\.log$/));
+  const fingerprints = () => dirs.map((dir) => fingerprint(dir, /agent\.log$/));
   // An agent writes its startup event shortly after it starts listening.
   for (const node of cluster.nodes)
     await waitFor(`the first event of ${node.name}`, () =>
       node.read('agent', 'events.jsonl')?.endsWith('\n'),
     );
-  const before = look();
+  const before = fingerprints();
   const outcome = await cluster.coordinator(['bootstrap', '--dry-run', '-o', 'json']);
-  expectEnd(outcome, 0, 'nothing was changed');
+  expectExit(outcome, 0, 'nothing was changed');
   const { steps } = JSON.parse(outcome.stdout) as { steps: { kind: string }[] };
   expect(steps.map(({ kind }) => kind)).toEqual([
     ...['enrol', 'preflight', 'certify', 'record', 'configure', 'start', 'verify'],
   ]);
-  expect(look()).toEqual(before);
+  expect(fingerprints()).toEqual(before);
 });
 
 test('without --yes or a terminal, bootstrap exits with code 2 and prints the command to run', async () => {
-  expectEnd(await cluster.coordinator(['bootstrap']), 2, 'no terminal', 'bootstrap --yes');
+  expectExit(await cluster.coordinator(['bootstrap']), 2, 'no terminal', 'bootstrap --yes');
   expect(cluster.record()).toBeUndefined();
 });
 
 test('importing a state that was exported before enrolment reports the nodes as not enrolled', async () => {
   await cluster.must(['state', 'export', early, '--passphrase-file', passphraseFile]);
   // This bootstrap uses up the join tokens in the early export.
-  await expectWhole(cluster, await cluster.bootstrap());
+  await expectBootstrapped(cluster, await cluster.bootstrap());
   const restored = join(cluster.dir, 'restored');
   const outcome = await cluster.coordinator(['state', 'import', early, '--passphrase-file', passphraseFile], {
     stateDir: restored,
   });
   // The export predates enrolment, so it has none of the nodes' certificates.
-  expectEnd(outcome, 5, 'etcd0 has a join token but is not enrolled yet', 'import a newer export');
+  expectExit(outcome, 5, 'etcd0 has a join token but is not enrolled yet', 'import a newer export');
   rmSync(restored, { recursive: true });
 });
 
@@ -72,8 +72,8 @@ test('a state imported on another host manages the same cluster without changing
   expect(cluster.record(elsewhere)).toEqual(cluster.record());
   const listed = await cluster.must(['snapshot', 'list'], { stateDir: elsewhere });
   expect(listed.stdout).toContain('saved.db');
-  expectEnd(await cluster.coordinator(['status'], { stateDir: elsewhere }), 0);
-  expectEnd(await cluster.coordinator(['bootstrap', '--yes'], { stateDir: elsewhere }), 0);
+  expectExit(await cluster.coordinator(['status'], { stateDir: elsewhere }), 0);
+  expectExit(await cluster.coordinator(['bootstrap', '--yes'], { stateDir: elsewhere }), 0);
   expect(cluster.etcdPids()).toEqual(pids);
   rmSync(elsewhere, { recursive: true });
 });
@@ -86,7 +86,7 @@ test('state import with a wrong passphrase exits with code 7 and creates no stat
   const outcome = await cluster.coordinator(['state', 'import', file, '--passphrase-file', wrong], {
     stateDir: nowhere,
   });
-  expectEnd(outcome, 7, 'passphrase is wrong');
+  expectExit(outcome, 7, 'passphrase is wrong');
   expect(fingerprint(nowhere)).toEqual([]);
 });
 
@@ -103,10 +103,10 @@ test('a stale state directory is refused, but importing an old export refreshes 
   const file = join(cluster.stateDir, 'bootstrap.json');
   const text = readFileSync(file, 'utf8');
   writeFileSync(file, text.replace(`"generation": ${generation},`, `"generation": ${generation + 4},`));
-  await expectWhole(cluster, await cluster.bootstrap());
+  await expectBootstrapped(cluster, await cluster.bootstrap());
 
   const refused = await cluster.coordinator(['bootstrap', '--yes'], { stateDir: stale });
-  expectEnd(
+  expectExit(
     refused,
     6,
     `generation ${generation + 4}, but this state directory is at generation ${generation}`,
@@ -116,9 +116,9 @@ test('a stale state directory is refused, but importing an old export refreshes 
   const imported = await cluster.coordinator(['state', 'import', old, '--passphrase-file', passphraseFile], {
     stateDir: learnt,
   });
-  expectEnd(imported, 0);
+  expectExit(imported, 0);
   expect(imported.stdout).toContain(`generation ${generation + 4}, refreshed from the agents`);
-  expectEnd(await cluster.coordinator(['bootstrap', '--yes'], { stateDir: learnt }), 0);
+  expectExit(await cluster.coordinator(['bootstrap', '--yes'], { stateDir: learnt }), 0);
   expect(cluster.etcdPids()).toEqual(pids);
 });
 
@@ -128,9 +128,9 @@ test('a re-enrolled node gets a new certificate in a new generation, and no etcd
   const before = cluster.record(learnt)!.generation;
   const { stdout } = await cluster.must(['token', 'etcd1'], { stateDir: learnt });
   await cluster.node('etcd1').agentCommand(['enrol', '--token-file', '-'], { stdin: stdout });
-  expectEnd(await cluster.coordinator(['bootstrap', '--yes'], { stateDir: learnt }), 0);
+  expectExit(await cluster.coordinator(['bootstrap', '--yes'], { stateDir: learnt }), 0);
   expect(cluster.record(learnt)!.generation).toBe(before + 1);
   expect(cluster.etcdPids()).toEqual(pids);
   // The older state does not have the new certificate, so it rejects the agent.
-  expectEnd(await cluster.bootstrap(), 7, 'etcd1', 'most recent enrolment');
+  expectExit(await cluster.bootstrap(), 7, 'etcd1', 'most recent enrolment');
 });

@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
 import { afterEach, expect, test } from 'vitest';
 import {
-  expectEnd,
-  expectWhole,
+  expectBootstrapped,
+  expectExit,
   runProgram,
   type TestCluster,
   type TestNode,
@@ -24,8 +24,8 @@ test('a single IPv6 node with ECDSA P-384 keys bootstraps, and openssl verifies 
   const [node] = cluster.nodes;
   node!.configure({ listen: `"[::]:${node!.ports.agent}"` });
   await cluster.prepare();
-  await expectWhole(cluster, await cluster.bootstrap());
-  expect(await shownKey(cluster)).toMatch(/384 bit/);
+  await expectBootstrapped(cluster, await cluster.bootstrap());
+  expect(await serverCertificateText(cluster)).toMatch(/384 bit/);
   await expectVerified(cluster);
 });
 
@@ -37,14 +37,14 @@ test('a single node with RSA 2048 keys bootstraps with extra SANs, and its quota
     cluster.topologyText('{ key: { algo: rsa, size: 2048 } }').replace(' }\n', `, ${more} }\n`),
   );
   await cluster.prepare();
-  await expectWhole(cluster, await cluster.bootstrap());
-  expect(await shownKey(cluster)).toMatch(/2048 bit/);
+  await expectBootstrapped(cluster, await cluster.bootstrap());
+  expect(await serverCertificateText(cluster)).toMatch(/2048 bit/);
   await expectVerified(cluster);
   await expectVerified(cluster, '10.99.0.1');
   const { dns } = readCertificate(pemOf(cluster, 'etcd.pem'));
   expect(dns).toContain('*.example.org');
   const there = { clientURL: `https://127.0.0.9:${node!.ports.client}` } as TestNode;
-  expectEnd(await cluster.etcdctl(['endpoint', 'health'], [there]), 0);
+  expectExit(await cluster.etcdctl(['endpoint', 'health'], [there]), 0);
   // Restarting the only member causes an outage, so a script must pass --yes.
   expect((await cluster.coordinator(['quota', 'set', '3GiB'])).code).not.toBe(0);
   expect(cluster.nodes[0]!.confValue('ETCD_QUOTA_BACKEND_BYTES')).toBeUndefined();
@@ -58,7 +58,7 @@ test('a single node with RSA 2048 keys bootstraps with extra SANs, and its quota
 test('five nodes become one healthy cluster that tolerates two failures', async () => {
   cluster = await testCluster({ nodes: 5 });
   await cluster.prepare();
-  await expectWhole(cluster, await cluster.bootstrap());
+  await expectBootstrapped(cluster, await cluster.bootstrap());
   const { stdout } = await cluster.must(['status', '-o', 'json']);
   expect(JSON.parse(stdout)).toMatchObject({ quorum: { voters: 5, healthy: 5, tolerates: 2 } });
 });
@@ -76,7 +76,7 @@ test("the runbook's three cfssl files set the certificate subject, issuer and ex
   const usages = ['signing', 'key encipherment', 'server auth', 'client auth'];
   write('etcd-gencert.json', { signing: { default: { usages, expiry: '87600h' } } });
   await cluster.prepare();
-  await expectWhole(cluster, await cluster.bootstrap());
+  await expectBootstrapped(cluster, await cluster.bootstrap());
 
   const { stdout } = await runProgram('openssl', [
     ...['x509', '-noout', '-subject', '-issuer', '-nameopt', 'RFC2253'],
@@ -92,7 +92,7 @@ test("the runbook's three cfssl files set the certificate subject, issuer and ex
 
 test('init reports a missing cfssl file before creating anything', async () => {
   cluster = await testCluster({ nodes: 1, pki: '{ csr: nowhere.json }' });
-  expectEnd(await cluster.coordinator(['init', '-f', cluster.topologyFile]), 2, 'nowhere.json');
+  expectExit(await cluster.coordinator(['init', '-f', cluster.topologyFile]), 2, 'nowhere.json');
   expect(cluster.record()).toBeUndefined();
 });
 
@@ -105,7 +105,7 @@ function pemOf({ nodes }: TestCluster, name: string): string {
 }
 
 /** Returns the output of `openssl x509 -text` for the server certificate. */
-async function shownKey({ nodes }: TestCluster): Promise<string> {
+async function serverCertificateText({ nodes }: TestCluster): Promise<string> {
   const file = join(nodes[0]!.confDir, 'etcd.pem');
   return (await runProgram('openssl', ['x509', '-noout', '-text', '-in', file])).stdout;
 }

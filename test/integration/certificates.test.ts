@@ -3,10 +3,10 @@ import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
 import { describe, expect, type TestContext, test } from 'vitest';
-import { describeOutcome, expectEnd, rotatingEtcd, runProgram, sleep, waitFor } from '../support/index.js';
+import { describeOutcome, expectExit, rotatingEtcd, runProgram, sleep, waitFor } from '../support/index.js';
 import { expectOnlyDelays } from '../worlds/loopback/availability.js';
+import { connectRepeatedly } from '../worlds/loopback/connection-attempts.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
-import { knock } from '../worlds/loopback/knockers.js';
 
 interface Row {
   readonly node: string;
@@ -18,7 +18,7 @@ interface Row {
 /**
  * Certificates are backdated by five minutes, rounded to the nearest minute, so the remaining lifetime varies by ±30 s.
  */
-async function worldOf(
+async function startWorld(
   { onTestFinished }: TestContext,
   expiry?: string,
   caExpiry = '87600h',
@@ -46,7 +46,7 @@ function extendLifetimes({ cluster }: HealingWorld): void {
 }
 
 /** A single command must restore the cluster's health. */
-async function comesBack({ cluster }: HealingWorld): Promise<void> {
+async function renewAndExpectHealthy({ cluster }: HealingWorld): Promise<void> {
   await cluster.must(['certs', 'renew', '--due']);
   await waitFor('a healthy cluster', async () => (await cluster.coordinator(['status'])).code === 0, 60_000);
 }
@@ -58,14 +58,14 @@ const serials = (world: HealingWorld) =>
 
 describe('certificates', () => {
   test('are renewed while clients connect and write, without a restart', async (context) => {
-    const world = await worldOf(context);
+    const world = await startWorld(context);
     const pids = world.cluster.etcdPids();
     const before = { rows: await check(world), serials: serials(world) };
     // Each node has four certificates and three CAs. The coordinator has two certificates and three CAs.
     expect(before.rows).toHaveLength(3 * 7 + 5);
     const due = await world.cluster.must(['certs', 'renew', '--due']);
     expect(due.stdout).toContain('no certificate was renewed');
-    const stop = await knock(world.cluster, 6, 101);
+    const stop = await connectRepeatedly(world.cluster, 6, 101);
     const { written } = await world.roundWithoutOutage(async () => {
       for (let round = 0; round < 3; round += 1) await world.cluster.must(['certs', 'renew']);
     });
@@ -76,21 +76,21 @@ describe('certificates', () => {
     expect(world.cluster.etcdPids()).toEqual(pids);
     for (const serial of serials(world)) expect(before.serials).not.toContain(serial);
     const renewed = await check(world);
-    const endOf = (rows: readonly Row[], name: string) => rows.find((row) => row.name === name)!.notAfter;
-    expect(endOf(renewed, 'etcd CA')).toBe(endOf(before.rows, 'etcd CA'));
+    const expiryOf = (rows: readonly Row[], name: string) => rows.find((row) => row.name === name)!.notAfter;
+    expect(expiryOf(renewed, 'etcd CA')).toBe(expiryOf(before.rows, 'etcd CA'));
     // The agents still authenticate each other, even after a restart.
-    await world.nodes[1]!.endAgent();
+    await world.nodes[1]!.terminateAgent();
     await world.nodes[1]!.startAgent();
-    await world.whole(30_000);
+    await world.waitUntilHealthy(30_000);
     const status = await world.cluster.coordinator(['status', '-o', 'json']);
-    expectEnd(status, 0);
+    expectExit(status, 0);
     expect(JSON.parse(status.stdout).rewrittenFiles).toEqual([]);
   });
 
   test('with a lifetime of minutes are renewed repeatedly without a failed connection', async (context) => {
-    const world = await worldOf(context, '8m');
+    const world = await startWorld(context, '8m');
     const { topologyFile } = world.cluster;
-    const stop = await knock(world.cluster, 3);
+    const stop = await connectRepeatedly(world.cluster, 3);
     const seen = new Set(serials(world));
     for (let round = 0; seen.size < 4 * 6; round += 1) {
       expect(round).toBeLessThan(60);
@@ -103,7 +103,7 @@ describe('certificates', () => {
   });
 
   test('recover with one renewal if the CA was renewed but the members still use the expired copy', async (context) => {
-    const world = await worldOf(context, '6m45s', '6m45s');
+    const world = await startWorld(context, '6m45s', '6m45s');
     const { cluster } = world;
     extendLifetimes(world);
     await cluster.must(['certs', 'renew']);
@@ -113,15 +113,15 @@ describe('certificates', () => {
       180_000,
       1_000,
     );
-    await comesBack(world);
+    await renewAndExpectHealthy(world);
     expect((await check(world)).map(({ standing }) => standing)).not.toContain('expired');
   });
 
   test('are renewed together with an expiring CA, which members load on restart', async (context) => {
-    const world = await worldOf(context, '9m', '9m');
+    const world = await startWorld(context, '9m', '9m');
     const { cluster } = world;
-    const former = await cluster.etcdctlVariables();
-    const copies = Object.entries(former).map(([name, path]) => {
+    const previous = await cluster.etcdctlVariables();
+    const copies = Object.entries(previous).map(([name, path]) => {
       if (!/_(CACERT|CERT|KEY)$/.test(name)) return [name, path];
       const copy = join(cluster.dir, name);
       copyFileSync(path, copy);
@@ -131,7 +131,7 @@ describe('certificates', () => {
     expect(renewed.stderr).toMatch(/next: .* restart --pending/);
     const status = await cluster.must(['status']);
     expect(status.stdout).toContain('etcd0 has a pending restart: the updated CA bundle');
-    const stop = await knock(cluster, 3);
+    const stop = await connectRepeatedly(cluster, 3);
     await world.roundWithoutOutage(async () => {
       await cluster.must(['restart', '--pending', '--yes']);
     });
@@ -139,7 +139,7 @@ describe('certificates', () => {
     expect(
       (await stop()).failures.filter((why) => !/ECONNREFUSED|hang up|ECONNRESET|disconnected/.test(why)),
     ).toEqual([]);
-    expectEnd(await cluster.coordinator(['restart', '--pending', '--yes']), 0);
+    expectExit(await cluster.coordinator(['restart', '--pending', '--yes']), 0);
     // This client still has the previous CA certificate and a client certificate issued by it.
     const args = ['get', 'x'];
     const { code, stderr } = await runProgram(cluster.binaries.etcdctl, args, {
@@ -149,7 +149,7 @@ describe('certificates', () => {
   });
 
   test('recover with one renewal after they and their CAs have expired', async (context) => {
-    const world = await worldOf(context, '6m45s', '6m45s');
+    const world = await startWorld(context, '6m45s', '6m45s');
     extendLifetimes(world);
     await waitFor(
       'the CAs and certificates to expire',
@@ -158,6 +158,6 @@ describe('certificates', () => {
       180_000,
       5_000,
     );
-    await comesBack(world);
+    await renewAndExpectHealthy(world);
   });
 });

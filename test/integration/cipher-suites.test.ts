@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { expectEnd, rotatingEtcd, runProgram, type TestNode, waitFor } from '../support/index.js';
+import { expectExit, rotatingEtcd, runProgram, type TestNode, waitFor } from '../support/index.js';
 import { powerOff, wipe } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
@@ -61,22 +61,22 @@ describe(`etcd ${version}`, () => {
   test('apply treats equivalent spellings of a value as unchanged', async () => {
     const before = state();
     const same = `heartbeatInterval: 100, electionTimeout: 1000, autoCompactionMode: periodic, autoCompactionRetention: 168, quotaBackendBytes: 1024 MiB, options: { ETCD_CIPHER_SUITES: ${aes128} }`;
-    expectEnd(await apply(same, '--dry-run', '--exit-code'), 0);
-    expectEnd(await apply(same), 0);
+    expectExit(await apply(same, '--dry-run', '--exit-code'), 0);
+    expectExit(await apply(same), 0);
     expect(state()).toEqual(before);
   });
 
   test('apply refuses suites for another key type, or with no overlap with the running members', async () => {
     const before = state();
-    expectEnd(await apply(suites(ecdsa)), 2);
-    expectEnd(await apply(suites(ecdsa, aes256)), 6);
+    expectExit(await apply(suites(ecdsa)), 2);
+    expectExit(await apply(suites(ecdsa, aes256)), 6);
     expect(state()).toEqual(before);
   });
 
   test('apply changes the suites without an outage', async () => {
-    await world.roundWithoutOutage(async () => expectEnd(await apply(suites(aes128, aes256)), 0));
+    await world.roundWithoutOutage(async () => expectExit(await apply(suites(aes128, aes256)), 0));
     expect(await negotiable()).toEqual([`${aes128},${aes256}`]);
-    await world.roundWithoutOutage(async () => expectEnd(await apply(suites(ecdsa, aes256)), 0));
+    await world.roundWithoutOutage(async () => expectExit(await apply(suites(ecdsa, aes256)), 0));
     expect(await negotiable()).toEqual([aes256]);
   });
 
@@ -85,14 +85,14 @@ describe(`etcd ${version}`, () => {
     const [victim] = await world.followers();
     await world.round(() => wipe(victim!, 'killed'), { repaired: [victim!] });
     const file = join(world.cluster.dir, 'backup.db');
-    expectEnd(await run('snapshot', 'save', file, '--verify'), 0);
-    expectEnd(await run('restore', file, '--yes', '--confirm', world.cluster.name), 0);
-    await world.whole(60_000);
+    expectExit(await run('snapshot', 'save', file, '--verify'), 0);
+    expectExit(await run('restore', file, '--yes', '--confirm', world.cluster.name), 0);
+    await world.waitUntilHealthy(60_000);
     expect(await negotiable()).toEqual(before);
   });
 
   test('member move-leader transfers leadership with authentication enabled, and records it', async () => {
-    expectEnd(await run('auth', 'enable', '--yes'), 0);
+    expectExit(await run('auth', 'enable', '--yes'), 0);
     const move = async (node: TestNode, ...flags: string[]) => {
       const { code, stdout } = await run('member', 'move-leader', node.name, '-o', 'json', ...flags);
       return code === 0 ? (JSON.parse(stdout) as { outcome: string }).outcome : code;
@@ -112,17 +112,17 @@ describe(`etcd ${version}`, () => {
   });
 
   test('member move-leader refuses an unknown node, a member that is down and a cluster without quorum', async () => {
-    expectEnd(await run('member', 'move-leader', 'etcd9'), 2);
+    expectExit(await run('member', 'move-leader', 'etcd9'), 2);
     const [first, second, third] = world.nodes as [TestNode, TestNode, TestNode];
     await world.makeLeader(third);
     await powerOff(first);
-    expectEnd(await run('member', 'move-leader', first.name), 6);
+    expectExit(await run('member', 'move-leader', first.name), 6);
     await waitFor(
       'a transfer with one member down',
       async () => (await run('member', 'move-leader', second.name)).code === 0,
       120_000,
     );
     await powerOff(second);
-    expectEnd(await run('member', 'move-leader', third.name), 4);
+    expectExit(await run('member', 'move-leader', third.name), 4);
   });
 });

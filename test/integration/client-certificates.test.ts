@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   type EtcdVersion,
-  expectEnd,
-  patientEtcdctl,
+  etcdctlTimeouts,
+  expectExit,
   rotatingEtcd,
   runProgram,
   sleep,
@@ -96,13 +96,13 @@ describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) =
     cluster = await testCluster({ version });
     setMode(mode);
     await cluster.prepare();
-    expectEnd(await cluster.bootstrap(), 0);
-    expectEnd(await run('certs', 'client', 'app', '--cn', '--out', path('named')), 0);
+    expectExit(await cluster.bootstrap(), 0);
+    expectExit(await run('certs', 'client', 'app', '--cn', '--out', path('named')), 0);
     for (const user of ['root', 'app']) {
-      expectEnd(await cluster.etcdctl(['user', 'add', `${user}:secret`]), 0);
-      expectEnd(await cluster.etcdctl(['user', 'grant-role', user, 'root']), 0);
+      expectExit(await cluster.etcdctl(['user', 'add', `${user}:secret`]), 0);
+      expectExit(await cluster.etcdctl(['user', 'grant-role', user, 'root']), 0);
     }
-    expectEnd(await cluster.etcdctl(['auth', 'enable']), 0);
+    expectExit(await cluster.etcdctl(['auth', 'enable']), 0);
   });
   afterAll(() => cluster.close());
 
@@ -111,9 +111,9 @@ describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) =
     expect((await logIn(cluster.nodes[0]!)).status).toBe(mode === 'ignore' ? 200 : 0);
     const { stdout } = await run('env');
     const script = `${stdout}\n"$0" get key`;
-    expectEnd(
+    expectExit(
       await runProgram('/bin/sh', ['-c', script, cluster.binaries.etcdctl], {
-        env: { ...patientEtcdctl, PATH: process.env.PATH! },
+        env: { ...etcdctlTimeouts, PATH: process.env.PATH! },
       }),
       0,
     );
@@ -137,44 +137,44 @@ describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) =
     }));
 
   test('a snapshot is restored, but one that lacks the user is refused before any change', async () => {
-    expectEnd(await run('snapshot', 'save', path('with.db')), 0);
+    expectExit(await run('snapshot', 'save', path('with.db')), 0);
     const [user] = readFileSync(loginFile(), 'utf8').split(':');
-    expectEnd(await asRoot('user', 'revoke-role', user!, 'root'), 0);
-    expectEnd(
+    expectExit(await asRoot('user', 'revoke-role', user!, 'root'), 0);
+    expectExit(
       await cluster.etcdctl(
         ['--user', 'root:secret', 'snapshot', 'save', path('without.db')],
         [cluster.nodes[0]!],
       ),
       0,
     );
-    expectEnd(await asRoot('user', 'grant-role', user!, 'root'), 0);
-    expectEnd(await asRoot('put', 'later', 'value'), 0);
+    expectExit(await asRoot('user', 'grant-role', user!, 'root'), 0);
+    expectExit(await asRoot('put', 'later', 'value'), 0);
     const before = cluster.record();
-    expectEnd(await restore(path('without.db')), 6, user!);
+    expectExit(await restore(path('without.db')), 6, user!);
     expect(cluster.record()).toEqual(before);
-    expectEnd(await restore(path('with.db')), 0);
+    expectExit(await restore(path('with.db')), 0);
     expect((await asRoot('get', 'later')).stdout).toBe('');
   });
 
   test('maintenance commands work, and `state refresh` recovers the password', async () => {
-    expectEnd(await run('defrag', '--yes', '--force'), 0);
+    expectExit(await run('defrag', '--yes', '--force'), 0);
     expect(await json('auth', 'status')).toMatchObject({ enabled: true });
-    expectEnd(await run('certs', 'revoke', 'app', '--dry-run'), mode === 'ignore' ? 6 : 0);
+    expectExit(await run('certs', 'revoke', 'app', '--dry-run'), mode === 'ignore' ? 6 : 0);
     cpSync(loginFile(), path('login'));
     rmSync(loginFile());
-    expectEnd(await run('state', 'refresh'), 0);
+    expectExit(await run('state', 'refresh'), 0);
     expect(readFileSync(loginFile())).toEqual(readFileSync(path('login')));
     rmSync(path('login'));
   });
 
   test('`recover` rebuilds the cluster from one survivor, although a login needs quorum', async () => {
     const lost = cluster.nodes.slice(1);
-    for (const node of lost) await node.endAgent();
+    for (const node of lost) await node.terminateAgent();
     for (const node of lost) await node.killEtcd();
     for (const node of lost) rmSync(node.dataDir, { recursive: true });
     await cluster.startAgents();
     expect((await run('status')).code).toBe(4);
-    expectEnd(await run('recover', '--yes', '--confirm', cluster.name), 0);
+    expectExit(await run('recover', '--yes', '--confirm', cluster.name), 0);
     await waitFor('a healthy cluster', isHealthy, 120_000, 1_000);
     expect((await asRoot('get', 'repair/0')).stdout).toContain('repair/0');
   });
@@ -193,10 +193,10 @@ describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) =
   test('hardening warns, keeps a client without a common name writing, and deletes the user', async () => {
     const items = async () => (await json('status')).hardening.map(({ id }: { id: string }) => id);
     expect(await items()).toContain('etcd.clientCertificates');
-    expectEnd(await run('certs', 'client', 'app', '--no-cn', '--out', path('unnamed')), 0);
+    expectExit(await run('certs', 'client', 'app', '--no-cn', '--out', path('unnamed')), 0);
     setMode('identify');
     await whileWriting('harden', 'unnamed', async () =>
-      expectEnd(await run('apply', '-f', cluster.topologyFile, '--yes'), 0, '--no-cn'),
+      expectExit(await run('apply', '-f', cluster.topologyFile, '--yes'), 0, '--no-cn'),
     );
     expect((await logIn(cluster.nodes[0]!, 'named')).status).toBe(version === '3.3.25' ? 200 : 400);
     expect((await logIn(cluster.nodes[0]!)).status).toBe(0);
@@ -207,9 +207,9 @@ describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) =
 
   test('setting the key again creates a new user, which older data lacks', async () => {
     setMode(mode);
-    expectEnd(await run('apply', '-f', cluster.topologyFile, '--yes'), 0);
+    expectExit(await run('apply', '-f', cluster.topologyFile, '--yes'), 0);
     expect((await json('auth', 'status')).users).toHaveLength(3);
-    expectEnd(await restore(path('with.db')), 6);
-    expectEnd(await restore('undo'), 6);
+    expectExit(await restore(path('with.db')), 6);
+    expectExit(await restore('undo'), 6);
   });
 });

@@ -5,7 +5,7 @@ import { createRequest, generateKey, readCertificate } from '@etcd-agent/pki';
 import { beforeAll, expect, test } from 'vitest';
 import {
   describeOutcome,
-  expectEnd,
+  expectExit,
   rotatingEtcd,
   runProgram,
   sleep,
@@ -72,21 +72,21 @@ test('a client certificate, with a generated key or from a CSR, is accepted unti
   expect(certificate.usages).not.toContain('server auth');
   expect([await reads(app), await reads(other)]).toEqual([all('ok'), all('ok')]);
 
-  const away = nodes[2]!;
-  await away.endAgent();
+  const offlineNode = nodes[2]!;
+  await offlineNode.terminateAgent();
   const revoked = await cluster.coordinator(['certs', 'revoke', 'app', '--yes']);
   expect(revoked.code, describeOutcome(revoked)).toBe(3);
-  expect(revoked.stderr).toContain(`${away.name} does not enforce the revocation yet`);
+  expect(revoked.stderr).toContain(`${offlineNode.name} does not enforce the revocation yet`);
   expect(await reads(app)).toEqual(['away', 'away', 'ok']);
-  await away.startAgent();
+  await offlineNode.startAgent();
   // The daily timer runs this command.
   await cluster.must(['certs', 'renew', '--due']);
   expect([await reads(app), await reads(other)]).toEqual([all('away'), all('ok')]);
 
   // The revoked key may be compromised, so it is not reused.
-  const former = readFileSync(app.keyFile, 'utf8');
+  const previousKey = readFileSync(app.keyFile, 'utf8');
   expect(await reads(await client('app'))).toEqual(all('ok'));
-  expect(readFileSync(app.keyFile, 'utf8')).not.toBe(former);
+  expect(readFileSync(app.keyFile, 'utf8')).not.toBe(previousKey);
   const kept = readFileSync(app.keyFile, 'utf8');
   await client('app');
   expect(readFileSync(app.keyFile, 'utf8')).toBe(kept);
@@ -102,14 +102,14 @@ test('a connected client keeps its watch after revocation, until the members res
   };
   const watch = startProgram(cluster.binaries.etcdctl, ['watch', 'watched'], { env });
   const put = (value: string) => etcdctl(cluster, nodes[0]!, ['put', 'watched', value]);
-  const told = (value: string) => async () => {
+  const watchReports = (value: string) => async () => {
     await put(value);
     return watch.stdout().includes(value);
   };
-  await waitFor('the watch to report a change', told('before'), 60_000, 100);
+  await waitFor('the watch to report a change', watchReports('before'), 60_000, 100);
   const revoked = await cluster.must(['certs', 'revoke', 'watcher', '--yes']);
   expect(revoked.stderr).toContain('established connections stay open');
-  await waitFor('the watch to report another change', told('meanwhile'), 60_000, 100);
+  await waitFor('the watch to report another change', watchReports('meanwhile'), 60_000, 100);
   await cluster.must(['restart', '--yes'], { timeoutMs: 120_000 });
   await put('afterwards');
   await sleep(1_000);
@@ -144,13 +144,13 @@ test('auth enable requires a user for every client, and a wiped member rejoins w
   await ask('role', 'add', 'app');
   await ask('role', 'grant-permission', 'app', 'readwrite', '--prefix=true', 'app/');
   await ask('user', 'grant-role', 'app', 'app');
-  expectEnd(await cluster.coordinator(['auth', 'enable', '--yes']), 0);
+  expectExit(await cluster.coordinator(['auth', 'enable', '--yes']), 0);
   expect([await reads(app), await reads(app, 'others/x')]).toEqual([all('ok'), all('denied')]);
   const id = await world.memberId(node);
   await world.round(() => wipe(node, 'killed'), { repaired: [node] });
   world.expectRepaired(node, 'rejoinDataGone', id);
-  expectEnd(await cluster.coordinator(['status']), 0);
-  expectEnd(await cluster.coordinator(['auth', 'disable', '--yes']), 0);
+  expectExit(await cluster.coordinator(['status']), 0);
+  expectExit(await cluster.coordinator(['auth', 'disable', '--yes']), 0);
   expect(await reads(app, 'others/x')).toEqual(all('ok'));
 });
 

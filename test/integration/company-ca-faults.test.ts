@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
 import { expect, onTestFinished, test } from 'vitest';
 import { pasteNext } from '../support/advice.js';
-import { expectEnd, rotatingEtcd, waitFor } from '../support/index.js';
+import { expectExit, rotatingEtcd, waitFor } from '../support/index.js';
 import { createHierarchy } from '../worlds/careless/certificates/hierarchy.js';
 import { type Ca, createSigner, openssl } from '../worlds/careless/certificates/openssl.js';
 import { Operator } from '../worlds/careless/certificates/operator.js';
@@ -43,11 +43,11 @@ test('a chain that only Go rejects stops the bootstrap, and later unusable CAs c
   // OpenSSL does not parse this extension during a handshake.
   appendFileSync(join(root.dir, 'leaf'), 'authorityInfoAccess = DER:05:00\n');
   expect(await operator.bootstrap(1, { etcdCa })).toBe('bootstrap');
-  expectEnd(await cluster.bootstrap(), 6, 'x509: invalid authority info access', 'apply -f');
+  expectExit(await cluster.bootstrap(), 6, 'x509: invalid authority info access', 'apply -f');
 
   const first = await company(2, 'exact pathlen');
-  expectEnd(await operator.site.run(operator.nameCas({ etcdCa: first.setting })), 0);
-  expectEnd(await cluster.bootstrap(), 0);
+  expectExit(await operator.site.run(operator.nameCas({ etcdCa: first.setting })), 0);
+  expectExit(await cluster.bootstrap(), 0);
   await operator.inspector.settle();
   await operator.issue('app');
 
@@ -92,24 +92,24 @@ test('a rotation can be aborted at every stage, and a resumed one changes nothin
   await operator.issue('updated');
   const unlisted = await operator.clients.copyOperator();
   const topology = site.inForce();
-  expectEnd(
+  expectExit(
     await site.run([
       ...site.write({ ...topology, nodes: [...topology.nodes, ...site.takeSpares(2)] }),
       '--yes',
     ]),
     0,
   );
-  await cluster.giveTokens(['etcd1', 'etcd2']);
+  await cluster.installTokens(['etcd1', 'etcd2']);
   await cluster.startAgents(cluster.nodes.slice(1, 3));
-  expectEnd(await cluster.bootstrap(), 0);
+  expectExit(await cluster.bootstrap(), 0);
   await operator.inspector.settle();
   await operator.must(rotateCa('--abort'));
   await operator.must(['restart', '--pending', '--yes']);
   expect(key()).toBe(previousKey);
   operator.clients.release(operator.clients.valid.slice(1));
   await operator.must(['certs', 'revoke', 'updated', '--yes']);
-  operator.clients.barred.push(unlisted);
-  await operator.clients.expectBarred();
+  operator.clients.denied.push(unlisted);
+  await operator.clients.expectDenied();
   await operator.expectHealthy();
 });
 
@@ -121,10 +121,10 @@ test('--stolen locks out previous clients and the operator: same root, to a sign
   for (const next of [await company(1, undefined, 0, first.root), await company(2, 'signer'), undefined]) {
     await operator.must(operator.nameCas({ etcdCa: next?.setting }));
     await clients.copyOperator();
-    clients.barred.push(...clients.valid.splice(0));
+    clients.denied.push(...clients.valid.splice(0));
     await operator.must(rotateCa('--stolen'));
     await operator.issue('app');
-    await clients.expectBarred();
+    await clients.expectDenied();
   }
   await operator.expectHealthy();
 });
@@ -145,7 +145,7 @@ test('a certificate that fails only on the real member is rolled back, and renew
   const installed = () =>
     cluster.nodes.slice(0, 3).map(({ confDir }) => readFileSync(join(confDir, 'etcd.pem'), 'utf8'));
   const before = installed();
-  expectEnd(await cluster.coordinator(['certs', 'renew'], { stateDir }), 3, 'rolled back');
+  expectExit(await cluster.coordinator(['certs', 'renew'], { stateDir }), 3, 'rolled back');
   expect(installed()).toEqual(before);
   await operator.clients.expectAccepted();
 
@@ -182,7 +182,7 @@ test('peer certificates without clientAuth are a TLS failure, not a lost quorum'
       500,
     );
   await exitsWith(7);
-  expectEnd(await cluster.coordinator(['recover', '--dry-run']), 7, 'peer port');
+  expectExit(await cluster.coordinator(['recover', '--dry-run']), 7, 'peer port');
   let explained = '';
   const reportsNoQuorum = async () => {
     explained = (await cluster.coordinator(['explain', nodes[0]!.name])).stdout;
@@ -194,6 +194,6 @@ test('peer certificates without clientAuth are a TLS failure, not a lost quorum'
   expect(explained + status.stdout + status.stderr).not.toMatch(
     /NO QUORUM|(coordinator|--state \S+) recover/,
   );
-  expectEnd(await pasteNext(status), 0);
+  expectExit(await pasteNext(status), 0);
   await exitsWith(0);
 });

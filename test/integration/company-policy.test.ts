@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
 import { expect, test } from 'vitest';
-import { clusterOf, expectEnd, rotatingEtcd, runProgram } from '../support/index.js';
+import { clusterOf, expectExit, rotatingEtcd, runProgram } from '../support/index.js';
 
 /** An Ed25519 root and a P-521 intermediate, in DER. */
 const createCa = `
@@ -34,10 +34,10 @@ test('server certificates without the default hosts serve etcdctl and the JSON g
     const { dns, ips } = readCertificate(readFileSync(join(node.confDir, 'etcd.pem'), 'utf8'));
     return [...dns, ...ips];
   };
-  expectEnd(await runProgram('sh', ['-ec', createCa, cluster.dir]), 0);
+  expectExit(await runProgram('sh', ['-ec', createCa, cluster.dir]), 0);
   writePki('');
   await cluster.prepare();
-  expectEnd(await cluster.bootstrap(), 0);
+  expectExit(await cluster.bootstrap(), 0);
 
   writePki(', defaultHosts: []');
   expect((await cluster.must(['apply', '-f', cluster.topologyFile, '--yes'])).stderr).toContain(
@@ -61,7 +61,7 @@ test('server certificates without the default hosts serve etcdctl and the JSON g
         `${node.clientURL}/${api}/kv/put`,
       ],
     ]);
-  expectEnd(await put(), 0);
+  expectExit(await put(), 0);
   expect((await cluster.etcdctl(['get', 'k'])).stdout).toContain('from curl');
 
   await cluster.must(['certs', 'revoke', 'app', '--yes']);

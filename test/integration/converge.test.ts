@@ -9,7 +9,7 @@ import {
   describeOutcome,
   etcdArchive,
   etcdBinaries,
-  expectEnd,
+  expectExit,
   fingerprint,
   type Outcome,
   type TestCluster,
@@ -60,7 +60,7 @@ function start(more: readonly string[], stateDir = cluster.stateDir) {
 const converge = (...more: string[]) => start(more).ended;
 
 function documentOf(outcome: Outcome, code = 0): Converge {
-  expectEnd(outcome, code);
+  expectExit(outcome, code);
   return JSON.parse(outcome.stdout) as Converge;
 }
 
@@ -96,24 +96,24 @@ async function expectConverged(version: string, ...more: string[]): Promise<void
 
 test('rejects options that do not apply', async () => {
   const apply = ['apply', '-f', cluster.topologyFile];
-  expectEnd(await cluster.coordinator([...apply, '--package', 'a.deb']), 2, '--converge');
-  expectEnd(await cluster.coordinator([...apply, '--parallel', '10']), 2, '--converge');
-  expectEnd(await cluster.coordinator([...apply, '--converge', '--no-restart']), 2, '--no-restart');
+  expectExit(await cluster.coordinator([...apply, '--package', 'a.deb']), 2, '--converge');
+  expectExit(await cluster.coordinator([...apply, '--parallel', '10']), 2, '--converge');
+  expectExit(await cluster.coordinator([...apply, '--converge', '--no-restart']), 2, '--no-restart');
 });
 
 test('creates no state directory after a refusal, in a dry run or without confirmation', async () => {
   edit([0], '3.5.16');
-  expectEnd(await converge('--yes'), 6, '--package');
+  expectExit(await converge('--yes'), 6, '--package');
   const first = cluster.node('etcd0');
   await first.startAgent();
   const foreign = createServer((socket) => socket.destroy()).listen(first.ports.client, first.address);
   await once(foreign, 'listening');
   const refused = await converge('--yes');
   await once(foreign.close(), 'close');
-  expectEnd(refused, 6, String(first.ports.client));
+  expectExit(refused, 6, String(first.ports.client));
   const planned = documentOf(await converge('--dry-run', '--exit-code'), 8);
   expect([planned.changed, stagesOf(planned)]).toEqual([true, ['init', 'install', 'bootstrap']]);
-  expectEnd(await converge(), 2, '--yes');
+  expectExit(await converge(), 2, '--yes');
   expect(existsSync(cluster.stateDir)).toBe(false);
 });
 
@@ -121,19 +121,19 @@ test('creates a cluster despite being killed in each stage, and a second run cha
   await killAt(['Create the CAs', 'Install etcd-agent', 'Install etcd on', 'Configure ', 'Start etcd']);
   expect(documentOf(await converge('--yes'))).toMatchObject({ outcome: 'done', changed: true });
   await expectConverged('3.5.16');
-  expectEnd(await cluster.etcdctl(['put', 'key', 'value'], [cluster.node('etcd0')]), 0);
+  expectExit(await cluster.etcdctl(['put', 'key', 'value'], [cluster.node('etcd0')]), 0);
 });
 
 test('refuses hosts of a cluster that the state directory does not know, before creating any CA', async () => {
   const mistyped = join(cluster.dir, 'mistyped');
-  expectEnd(await start(['--yes'], mistyped).ended, 6, '--state');
+  expectExit(await start(['--yes'], mistyped).ended, 6, '--state');
   expect(existsSync(mistyped)).toBe(false);
 });
 
 test('does not change a setting if a new node could not be added afterward', async () => {
   const before = fingerprint(cluster.stateDir);
   edit([0, 1], '3.5.16', 'snapshotCount: 5000,');
-  expectEnd(await converge('--yes'), 6, '--package');
+  expectExit(await converge('--yes'), 6, '--package');
   expect(fingerprint(cluster.stateDir)).toEqual(before);
   await cluster.node('etcd1').startAgent();
 });
@@ -141,7 +141,7 @@ test('does not change a setting if a new node could not be added afterward', asy
 test('does not change a setting if the upgrade would be refused afterward', async () => {
   const before = fingerprint(cluster.stateDir);
   edit([0, 1], '3.3.25', 'snapshotCount: 5000,');
-  expectEnd(await converge('--yes'), 6, 'downgrade');
+  expectExit(await converge('--yes'), 6, 'downgrade');
   expect(fingerprint(cluster.stateDir)).toEqual(before);
 });
 
@@ -167,7 +167,7 @@ test('changes a setting, upgrades etcd and adds a node under one plan, despite b
 
 test('removes a node only with --remove', async () => {
   edit([0], '3.5.30', 'snapshotCount: 5000,');
-  expectEnd(await converge('--yes'), 6, '--remove etcd1');
+  expectExit(await converge('--yes'), 6, '--remove etcd1');
 });
 
 test('reports the completed stages after a failure, and prints a command that resumes', async () => {
@@ -189,7 +189,7 @@ test('reports the completed stages after a failure, and prints a command that re
   expect(failed.stderr).not.toContain('nothing was changed');
   const resume = /^to resume: .* (apply .*)$/m.exec(failed.stderr)![1]!.split(' ');
   expect(resume).toEqual(expect.arrayContaining(['--converge', '--yes', 'etcd2=etcd2']));
-  await added.endAgent();
+  await added.terminateAgent();
   added.configure({ etcdBinary: 'auto' });
   await added.startAgent();
   await cluster.must(resume, { env });
@@ -199,9 +199,9 @@ test('reports the completed stages after a failure, and prints a command that re
 test('replaces a healthy node and changes a setting in one run', async () => {
   edit([0, 2, 3], '3.5.30', 'snapshotCount: 6000,');
   await cluster.node('etcd3').startAgent();
-  expectEnd(await converge('--yes'), 6, '--remove etcd1');
+  expectExit(await converge('--yes'), 6, '--remove etcd1');
   await killAt(['Restart ', 'Install etcd-agent'], '--remove', 'etcd1');
-  expectEnd(await converge('--yes', '--remove', 'etcd1'), 0);
+  expectExit(await converge('--yes', '--remove', 'etcd1'), 0);
   await expectConverged('3.5.30', '--remove', 'etcd1');
 });
 
@@ -210,7 +210,7 @@ test('replaces a lost node, changes a setting and changes the version in one run
   expect(documentOf(await converge(), 3).changed).toBe(false);
   edit([2, 3, 4], '3.5.16', 'snapshotCount: 7000,');
   await cluster.node('etcd4').startAgent();
-  expectEnd(await converge('--yes', '--remove', 'etcd0'), 0);
+  expectExit(await converge('--yes', '--remove', 'etcd0'), 0);
   await expectConverged('3.5.16', '--remove', 'etcd0');
   expect((await cluster.etcdctl(['get', 'key'], [cluster.node('etcd4')])).stdout).toBe('key\nvalue\n');
 });
@@ -230,7 +230,7 @@ test('works without ssh for manually enrolled hosts, and upgrades to an installe
   const stages = async () => stagesOf(documentOf(await manual.coordinator(args, options)));
   expect(await stages()).toEqual(['bootstrap']);
 
-  await node.endAgent();
+  await node.terminateAgent();
   node.configure({ etcdBinary: etcdBinaries('3.5.30').etcd });
   await node.startAgent();
   manual.writeTopology(text.replace('etcd: {', 'etcd: { snapshotCount: 5000,'));

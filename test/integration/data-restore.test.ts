@@ -7,7 +7,7 @@ import { connectKeys, type KeyClient, prefixRange } from '@etcd-agent/etcd';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   type EtcdVersion,
-  expectEnd,
+  expectExit,
   programs,
   rotatingEtcd,
   type TestCluster,
@@ -43,7 +43,7 @@ describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) =
 
   async function etcdctl(...args: string[]): Promise<string> {
     const outcome = await cluster.etcdctl(args);
-    expectEnd(outcome, 0);
+    expectExit(outcome, 0);
     return outcome.stdout;
   }
   async function contents(prefix: string, ...options: string[]): Promise<Record<string, string>> {
@@ -60,7 +60,7 @@ describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) =
   const currentRevision = async () => (await keys.count(prefixRange(bytes('/')), '0')).revision;
   async function restore(code: number, ...args: string[]) {
     const outcome = await cluster.coordinator(['-o', 'json', 'data', 'restore', ...args]);
-    expectEnd(outcome, code);
+    expectExit(outcome, code);
     expect(outcome.stdout + outcome.stderr).not.toContain('secret-value');
     return { ...JSON.parse(outcome.stdout || '{}'), stderr: outcome.stderr };
   }
@@ -99,7 +99,7 @@ describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) =
     const settings = `clientCertificates: ${mode}, maxRequestBytes: 65536, options: { max-txn-ops: 16 }`;
     cluster.writeTopology(cluster.topologyText().replace('etcd: { ', `etcd: { ${settings}, `));
     await cluster.prepare();
-    expectEnd(await cluster.bootstrap(), 0);
+    expectExit(await cluster.bootstrap(), 0);
     const endpoint = cluster.nodes[0]!.clientURL;
     keys = await connectKeys({
       endpoint,

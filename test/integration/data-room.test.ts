@@ -1,5 +1,5 @@
 /** Operator commands for keys and database space. */
 import { rotatingEtcd } from '../support/index.js';
-import { dataRoomRows } from '../worlds/loopback/data-room-rows.js';
+import { defineMaintenanceTests } from '../worlds/loopback/maintenance-tests.js';
 
-dataRoomRows(rotatingEtcd('3.4.23'));
+defineMaintenanceTests(rotatingEtcd('3.4.23'));

@@ -15,12 +15,12 @@ import { connectEtcd, type EtcdAdmin } from '@etcd-agent/etcd';
 import type { AgentEvent } from '@etcd-agent/protocol';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
+  defaultEtcdVersion,
   type EtcdVersion,
   etcdVersions,
-  expectEnd,
+  expectExit,
   type TestCluster,
   testCluster,
-  usualVersion,
   waitFor,
 } from '../support/index.js';
 import { kill } from '../support/process-table.js';
@@ -71,7 +71,7 @@ exec ${etcdutl} "$@"
   writeFileSync(join(bin, basename(etcdutl)), wrapper, { mode: 0o755 });
   for (const node of cluster.nodes) node.configure({ etcdBinary: join(bin, 'etcd') });
   await cluster.prepare();
-  expectEnd(await cluster.bootstrap(), 0);
+  expectExit(await cluster.bootstrap(), 0);
   const credentials = await etcdCredentials(cluster);
   admins = await Promise.all(
     cluster.nodes.map(({ clientURL }) =>
@@ -88,7 +88,7 @@ async function close(): Promise<void> {
 
 async function fragment(): Promise<void> {
   for (let round = 0; round < 8; round++) await admins[0]!.put('/live/0', 'x'.repeat(mebibyte));
-  expectEnd(await cluster.etcdctl(['compact', '--physical', (await admins[0]!.status()).revision]), 0);
+  expectExit(await cluster.etcdctl(['compact', '--physical', (await admins[0]!.status()).revision]), 0);
 }
 
 /** Waits until every member serves the last live key and no staging directory is left. */
@@ -144,15 +144,15 @@ async function expectOfflineDefrag(): Promise<void> {
   expect(events.filter(({ rule, kind }) => rule === 'startEtcd' || kind === 'failed')).toEqual([]);
 }
 
-describe.runIf(etcdVersions[0] !== usualVersion)(`etcd ${etcdVersions[0]}`, () => {
+describe.runIf(etcdVersions[0] !== defaultEtcdVersion)(`etcd ${etcdVersions[0]}`, () => {
   beforeAll(() => start(etcdVersions[0]!));
   afterAll(close);
 
   test('defrag works offline with etcdctl', expectOfflineDefrag);
 });
 
-describe(`etcd ${usualVersion}`, () => {
-  beforeAll(() => start(usualVersion));
+describe(`etcd ${defaultEtcdVersion}`, () => {
+  beforeAll(() => start(defaultEtcdVersion));
   afterAll(close);
 
   test('defrag keeps leases, watches, the file owner and the file mode', expectOfflineDefrag);
@@ -188,7 +188,7 @@ describe(`etcd ${usualVersion}`, () => {
     await expectIntact();
 
     const second = await holdDefrag(node);
-    await node.endAgent('SIGTERM');
+    await node.terminateAgent('SIGTERM');
     expect(node.etcdPids()).toHaveLength(1);
     expect((await second.command.ended).code).not.toBe(0);
     second.release();
@@ -197,7 +197,7 @@ describe(`etcd ${usualVersion}`, () => {
 
     const third = await holdDefrag(node);
     const { ino } = statSync(databaseOf(node));
-    await node.endAgent('SIGKILL');
+    await node.terminateAgent('SIGKILL');
     await node.startAgent();
     await expectIntact();
     third.release();
@@ -210,7 +210,7 @@ describe(`etcd ${usualVersion}`, () => {
     const { command, release } = await holdDefrag(cluster.node('etcd1'));
     const pid = cluster.node('etcd2').etcdPid()!;
     kill(pid, 'SIGSTOP');
-    expectEnd(await command.ended, 1, 'lost their quorum');
+    expectExit(await command.ended, 1, 'lost their quorum');
     release();
     await admins[1]!.put('/after', '');
     kill(pid, 'SIGCONT');
@@ -219,7 +219,7 @@ describe(`etcd ${usualVersion}`, () => {
 
   test('if the tool fails, the member is restarted, and the next attempt is online', async () => {
     writeFileSync(flag('fail'), '');
-    expectEnd(await cluster.coordinator(['defrag', 'etcd2']), 1, 'no space left on device');
+    expectExit(await cluster.coordinator(['defrag', 'etcd2']), 1, 'no space left on device');
     rmSync(flag('fail'));
     await expectIntact();
     const leftover = `${databaseOf(cluster.node('etcd2'))}.tmp`;
@@ -246,7 +246,7 @@ describe(`etcd ${usualVersion}`, () => {
   });
 
   test('with an agent stopped, the pause is announced and every member is defragmented online', async () => {
-    await cluster.node('etcd2').endAgent();
+    await cluster.node('etcd2').terminateAgent();
     const plan = await cluster.must(['defrag', '--dry-run']);
     expect(plan.stderr).toMatch(/clients of etcd0 pause .* the agent on etcd2 is not responding/);
     expect((await defrag()).map(({ method }) => method)).toEqual(['online', 'online', 'online']);

@@ -19,8 +19,8 @@ import { beforeAll, expect, test } from 'vitest';
 import {
   type Archive,
   etcdArchive,
-  expectEnd,
-  expectWhole,
+  expectBootstrapped,
+  expectExit,
   mountSmall,
   type Outcome,
   type TestCluster,
@@ -46,8 +46,8 @@ function topologyWith({ file, sha256 }: Archive): void {
   cluster.writeTopology(cluster.topologyText().replace('etcd: {', `etcd: { ${install},`));
 }
 
-const etcds = (node: TestNode) => join(node.stateDir, 'etcd');
-const part = (node: TestNode, { sha256 }: Archive) => join(etcds(node), 'incoming', `${sha256}.part`);
+const installDir = (node: TestNode) => join(node.stateDir, 'etcd');
+const part = (node: TestNode, { sha256 }: Archive) => join(installDir(node), 'incoming', `${sha256}.part`);
 const sizeOf = (path: string) => (existsSync(path) ? statSync(path).size : 0);
 
 interface Row {
@@ -63,7 +63,7 @@ const install = (...words: string[]) => cluster.coordinator(['etcd', 'install', 
 test('init refuses an archive with a SHA-256 mismatch and creates no state', async () => {
   topologyWith({ ...good, sha256: 'ab'.repeat(32) });
   const outcome = await cluster.coordinator(['init', '-f', cluster.topologyFile]);
-  expectEnd(outcome, 2, `SHA-256 ${good.sha256}, expected abab`);
+  expectExit(outcome, 2, `SHA-256 ${good.sha256}, expected abab`);
   expect(existsSync(join(cluster.stateDir, 'cluster.yaml'))).toBe(false);
 });
 
@@ -75,59 +75,59 @@ test('init stores the archive by hash; check and a dry run report the upload but
   expect(code).toBe(0);
   const { findings } = JSON.parse(stdout) as { findings: { check: string; message: string }[] };
   expect(findings.filter(({ check }) => check === 'etcd').map(({ message }) => message)).toEqual(
-    cluster.nodes.map((node) => expect.stringContaining(`bootstrap will upload etcd to ${etcds(node)}`)),
+    cluster.nodes.map((node) => expect.stringContaining(`bootstrap will upload etcd to ${installDir(node)}`)),
   );
   const dry = await install('--dry-run');
-  expectEnd(dry, 0, 'nothing was changed');
+  expectExit(dry, 0, 'nothing was changed');
   expect(rowsOf(dry).map(({ result }) => result)).toEqual(['send', 'send', 'send']);
-  for (const node of cluster.nodes) expect(existsSync(etcds(node))).toBe(false);
+  for (const node of cluster.nodes) expect(existsSync(installDir(node))).toBe(false);
 }, 60_000);
 
 test('an upload interrupted by killing the agent resumes from the partial file', async () => {
   const node = cluster.node('etcd0');
   const running = cluster.startCoordinator(['etcd', 'install', 'etcd0', '-o', 'json']);
   await waitFor('a partial upload', () => sizeOf(part(node, good)) > 3 * MiB, 30_000, 2);
-  await node.endAgent();
-  const cut = await running.ended;
-  expect(cut.code).not.toBe(0);
-  expect(rowsOf(cut)).toMatchObject([{ node: 'etcd0', result: 'failed' }]);
-  const had = sizeOf(part(node, good));
-  expect(had).toBeLessThan(statSync(good.file).size);
+  await node.terminateAgent();
+  const failedUpload = await running.ended;
+  expect(failedUpload.code).not.toBe(0);
+  expect(rowsOf(failedUpload)).toMatchObject([{ node: 'etcd0', result: 'failed' }]);
+  const receivedBytes = sizeOf(part(node, good));
+  expect(receivedBytes).toBeLessThan(statSync(good.file).size);
   await node.startAgent();
   // The partial file is not sent again, so it must be an intact prefix of the archive.
-  const whole = readFileSync(good.file);
-  expect(readFileSync(part(node, good)).equals(whole.subarray(0, had))).toBe(true);
+  const archiveBytes = readFileSync(good.file);
+  expect(readFileSync(part(node, good)).equals(archiveBytes.subarray(0, receivedBytes))).toBe(true);
   const again = await install('etcd0');
-  expectEnd(again, 0);
+  expectExit(again, 0);
   expect(rowsOf(again)).toMatchObject([{ result: 'installed', message: expect.stringContaining('3.5.30') }]);
-  expect(readlinkSync(join(etcds(node), 'current'))).toBe('3.5.30');
-  expect(readdirSync(join(etcds(node), 'current')).sort()).toEqual(['etcd', 'etcdctl', 'source.json']);
-  expect(existsSync(join(etcds(node), 'incoming'))).toBe(false);
+  expect(readlinkSync(join(installDir(node), 'current'))).toBe('3.5.30');
+  expect(readdirSync(join(installDir(node), 'current')).sort()).toEqual(['etcd', 'etcdctl', 'source.json']);
+  expect(existsSync(join(installDir(node), 'incoming'))).toBe(false);
 }, 90_000);
 
 test('a corrupt partial upload fails its checksum and is resent, and stale leftovers are removed', async () => {
   const node = cluster.node('etcd1');
-  mkdirSync(join(etcds(node), 'incoming', 'unpacked'), { recursive: true });
-  writeFileSync(join(etcds(node), 'incoming', 'unpacked', 'etcd'), 'half');
-  writeFileSync(join(etcds(node), 'incoming', `${'ef'.repeat(32)}.part`), 'another file');
+  mkdirSync(join(installDir(node), 'incoming', 'unpacked'), { recursive: true });
+  writeFileSync(join(installDir(node), 'incoming', 'unpacked', 'etcd'), 'half');
+  writeFileSync(join(installDir(node), 'incoming', `${'ef'.repeat(32)}.part`), 'another file');
   writeFileSync(part(node, good), Buffer.alloc(2 * MiB));
   const damaged = await install('etcd1');
   expect(damaged.code).not.toBe(0);
   expect(rowsOf(damaged)[0]!.message).toContain('uploaded file has SHA-256');
-  expect(readdirSync(join(etcds(node), 'incoming'))).toEqual([]);
-  expect(existsSync(join(etcds(node), 'current'))).toBe(false);
-  expectEnd(await install('etcd1'), 0);
+  expect(readdirSync(join(installDir(node), 'incoming'))).toEqual([]);
+  expect(existsSync(join(installDir(node), 'current'))).toBe(false);
+  expectExit(await install('etcd1'), 0);
 }, 90_000);
 
 test('insufficient disk space is reported before anything is uploaded', async ({ skip }) => {
   const node = cluster.node('etcd2');
-  const disk = mountSmall(etcds(node), '60m', skip);
+  const disk = mountSmall(installDir(node), '60m', skip);
   try {
     const full = await install('etcd2');
     expect(full.code).not.toBe(0);
     expect(rowsOf(full)[0]!.message).toMatch(/[KM]iB free, but [\d.]+ MiB is needed to receive and unpack/);
     expect(full.stderr).toContain('free up disk space');
-    expect(readdirSync(join(etcds(node), 'incoming'))).toEqual([]);
+    expect(readdirSync(join(installDir(node), 'incoming'))).toEqual([]);
   } finally {
     disk.unmount();
   }
@@ -139,14 +139,14 @@ test('an archive in which etcd is a symlink is refused, and the installed versio
   mkdirSync(trap);
   symlinkSync('/bin/sh', join(trap, 'etcd'));
   topologyWith(tarOf(join(cluster.dir, 'trap.tar.gz'), trap, 'etcd'));
-  expectEnd(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
+  expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
   const refused = await install('etcd0');
   expect(refused.code).not.toBe(0);
   expect(rowsOf(refused)[0]!.message).toContain('etcd is a symlink');
-  expect(readlinkSync(join(etcds(node), 'current'))).toBe('3.5.30');
-  expect(readdirSync(join(etcds(node), 'incoming'))).toEqual([]);
+  expect(readlinkSync(join(installDir(node), 'current'))).toBe('3.5.30');
+  expect(readdirSync(join(installDir(node), 'incoming'))).toEqual([]);
   topologyWith(good);
-  expectEnd(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
+  expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
 }, 60_000);
 
 /** An archive and a plain binary whose ELF header names an architecture that no test machine has (s390x). */
@@ -167,25 +167,25 @@ function foreignEtcds(): Archive[] {
 
 test('an archive for another architecture is refused before anything is uploaded', async () => {
   topologyWith(foreignEtcds()[0]!);
-  expectEnd(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
-  expectEnd(await install('--dry-run'), 6, 's390x');
-  expectEnd(await cluster.bootstrap(), 6, 's390x');
+  expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
+  expectExit(await install('--dry-run'), 6, 's390x');
+  expectExit(await cluster.bootstrap(), 6, 's390x');
   const check = await cluster.coordinator(['check', '-o', 'json']);
   expect(check.code).not.toBe(0);
   expect(check.stdout).toContain('s390x');
-  expect(existsSync(join(etcds(cluster.node('etcd2')), 'incoming'))).toBe(false);
+  expect(existsSync(join(installDir(cluster.node('etcd2')), 'incoming'))).toBe(false);
   expect(cluster.record()).toBeUndefined();
   topologyWith(good);
-  expectEnd(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
+  expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
 });
 
 test('bootstrap installs etcd on the hosts that lack it and starts the cluster with it', async () => {
   const outcome = await cluster.bootstrap();
   expect(outcome.stderr).toContain('Install etcd on etcd2');
-  await expectWhole(cluster, outcome);
+  await expectBootstrapped(cluster, outcome);
   const pids = cluster.etcdPids();
   for (const node of cluster.nodes)
-    expect(readlinkSync(`/proc/${pids[node.name]}/exe`)).toBe(join(etcds(node), '3.5.30', 'etcd'));
+    expect(readlinkSync(`/proc/${pids[node.name]}/exe`)).toBe(join(installDir(node), '3.5.30', 'etcd'));
   const audited = readFileSync(join(cluster.stateDir, 'audit.jsonl'), 'utf8');
   const begun = [...audited.matchAll(/"operation":"([^"]+)".*"action":"etcd install".*"nodes":\["etcd1"\]/g)];
   expect(audited).toMatch(
@@ -195,26 +195,26 @@ test('bootstrap installs etcd on the hosts that lack it and starts the cluster w
 
 test('a repeated install reports etcd as present on every node', async () => {
   const outcome = await install();
-  expectEnd(outcome, 0);
+  expectExit(outcome, 0);
   expect(rowsOf(outcome).map(({ result }) => result)).toEqual(['present', 'present', 'present']);
 }, 60_000);
 
 test('apply does not store a binary for another architecture while the cluster runs', async () => {
   const foreign = foreignEtcds()[1]!;
   topologyWith(foreign);
-  expectEnd(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 6, 's390x');
+  expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 6, 's390x');
   expect(existsSync(join(cluster.stateDir, 'etcd', foreign.sha256))).toBe(false);
 });
 
 test('install refuses another version while members run, and bootstrap still succeeds', async () => {
   const pids = cluster.etcdPids();
   topologyWith(etcdArchive(cluster.dir, '3.5.16'));
-  expectEnd(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
+  expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
   const held = await install();
-  expectEnd(held, 6);
+  expectExit(held, 6);
   expect(rowsOf(held)).toMatchObject(
     cluster.nodes.map(() => ({ result: 'held', message: expect.stringContaining('etcd is running') })),
   );
-  expectEnd(await cluster.bootstrap(), 0);
+  expectExit(await cluster.bootstrap(), 0);
   expect(cluster.etcdPids()).toEqual(pids);
 }, 90_000);

@@ -7,7 +7,7 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { type EtcdVersion, etcdBinaries } from '../support/etcd-binaries.js';
-import { wrongClock } from '../support/faketime.js';
+import { skewedClockEnv } from '../support/faketime.js';
 import { programs } from '../support/programs.js';
 import { rcloneProgram, s3Missing, s3NotRun } from '../support/s3-server.js';
 
@@ -216,7 +216,7 @@ test('format 8 opens with its monitor certificates and webhook, and the agent CA
 
 /** For fixtures 2 and 4. etcd uses the real clock, and its certificates last until 2116. */
 function dayAfterFixture() {
-  return wrongClock(`${Math.round((Date.parse('2020-01-02T00:00:00Z') - Date.now()) / 1_000)}s`);
+  return skewedClockEnv(`${Math.round((Date.parse('2020-01-02T00:00:00Z') - Date.now()) / 1_000)}s`);
 }
 
 /** Unpacks and starts the fixture, runs `commands` in its directory, and returns all output. Every command must succeed. */

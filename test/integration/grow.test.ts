@@ -1,7 +1,14 @@
 /** Adding and removing nodes through the topology while a client writes. */
 import { readFileSync, renameSync } from 'node:fs';
 import { beforeAll, expect, test } from 'vitest';
-import { describeOutcome, expectEnd, rotatingEtcd, sleep, type TestNode, waitFor } from '../support/index.js';
+import {
+  describeOutcome,
+  expectExit,
+  rotatingEtcd,
+  sleep,
+  type TestNode,
+  waitFor,
+} from '../support/index.js';
 import { wipe } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
@@ -12,7 +19,7 @@ beforeAll(async () => {
   world = await HealingWorld.start({
     version: rotatingEtcd('3.5.30'),
     nodes: 10,
-    begin: 1,
+    initialNodes: 1,
     arrange: ({ topologyFile }) => {
       all = readFileSync(topologyFile, 'utf8');
     },
@@ -37,25 +44,25 @@ async function join(nodes: readonly TestNode[], all: readonly TestNode[]): Promi
   const { cluster } = world;
   const applied = await cluster.coordinator(['apply', '-f', withNodes(all)]);
   expect(applied.code, describeOutcome(applied)).toBe(0);
-  await cluster.giveTokens(nodes.map(({ name }) => name));
+  await cluster.installTokens(nodes.map(({ name }) => name));
   for (const node of nodes) await node.startAgent();
   const outcome = await cluster.coordinator(['bootstrap', '--yes'], { timeoutMs: 180_000 });
   expect(outcome.code, describeOutcome(outcome)).toBe(0);
 }
 
 /** Each restart causes an outage, so no client writes during this check. */
-async function restartsAll(nodes: readonly TestNode[]): Promise<void> {
+async function expectRestartWithOutage(nodes: readonly TestNode[]): Promise<void> {
   const pids = nodes.map((node) => node.etcdPid());
   const { cluster } = world;
-  expectEnd(await cluster.coordinator(['restart']), 2);
+  expectExit(await cluster.coordinator(['restart']), 2);
   expect(nodes.map((node) => node.etcdPid())).toEqual(pids);
-  expectEnd(await cluster.coordinator(['restart', '--yes'], { timeoutMs: 120_000 }), 0);
+  expectExit(await cluster.coordinator(['restart', '--yes'], { timeoutMs: 120_000 }), 0);
   for (const [at, node] of nodes.entries()) expect(node.etcdPid()).not.toBe(pids[at]);
-  expectEnd(await cluster.coordinator(['status']), 0);
+  expectExit(await cluster.coordinator(['status']), 0);
 }
 
 test('a one-node cluster restarts only after the outage is confirmed', () =>
-  restartsAll(world.nodes.slice(0, 1)));
+  expectRestartWithOutage(world.nodes.slice(0, 1)));
 
 test('a one-node cluster refuses a restart while its data is missing', async () => {
   const [first] = world.nodes as [TestNode];
@@ -67,7 +74,7 @@ test('a one-node cluster refuses a restart while its data is missing', async () 
   expect(refused.stderr).toContain('data is missing');
 });
 
-async function grows(from: number, to: number, names: readonly string[] = []): Promise<void> {
+async function expectGrowth(from: number, to: number, names: readonly string[] = []): Promise<void> {
   const { nodes } = world;
   const wiped = nodes.filter(({ name }) => names.includes(name));
   // etcd 3.3 has no learners: a new member counts towards the quorum before it runs.
@@ -83,26 +90,26 @@ async function grows(from: number, to: number, names: readonly string[] = []): P
     },
     { of: nodes.slice(0, to), repaired: wiped },
   );
-  expectEnd(await world.cluster.coordinator(['status']), 0);
+  expectExit(await world.cluster.coordinator(['status']), 0);
 }
 
-test('a one-node cluster grows to three nodes without losing a write', () => grows(1, 3));
+test('a one-node cluster grows to three nodes without losing a write', () => expectGrowth(1, 3));
 
 test('a node that never joined can have its address corrected and can be removed', async () => {
   const { cluster, nodes } = world;
   const absent = nodes[3]!;
   const file = withNodes(nodes.slice(0, 4));
-  expectEnd(await cluster.coordinator(['apply', '-f', file]), 0);
+  expectExit(await cluster.coordinator(['apply', '-f', file]), 0);
   cluster.writeTopology(readFileSync(file, 'utf8').replace(/(name: etcd3,.* address: )[^,]+/, '$1127.0.0.9'));
-  expectEnd(await cluster.coordinator(['apply', '-f', file]), 0);
+  expectExit(await cluster.coordinator(['apply', '-f', file]), 0);
   expect((await cluster.must(['topology'])).stdout).toContain('127.0.0.9');
   withNodes(nodes.slice(0, 3));
   await cluster.must(['apply', '-f', file, '--remove', absent.name, '--yes']);
-  expectEnd(await cluster.coordinator(['status']), 0);
+  expectExit(await cluster.coordinator(['status']), 0);
 });
 
 test('the cluster grows to five nodes while a member is wiped, without losing a write', () =>
-  grows(3, 5, ['etcd1']));
+  expectGrowth(3, 5, ['etcd1']));
 
 test('apply refuses to add a node and change settings at the same time', async () => {
   const { cluster } = world;
@@ -133,31 +140,31 @@ test('apply drops a node only after its member was explicitly removed', async ()
   // The removed nodes' agents are still running and see the newer generations.
   await sleep(8_000);
   expect(await world.list(nodes.slice(0, 3))).toHaveLength(3);
-  expectEnd(await cluster.coordinator(['status']), 0);
+  expectExit(await cluster.coordinator(['status']), 0);
 });
 
 test('the cluster moves from three hosts to three others while clients write', async () => {
   const { cluster, nodes } = world;
-  const [former, next] = [nodes.slice(0, 3), nodes.slice(5, 8)];
+  const [previous, next] = [nodes.slice(0, 3), nodes.slice(5, 8)];
   await world.roundWithoutOutage(
     async () => {
-      await join(next, [...former, ...next]);
-      for (const { name } of former) await cluster.must(['member', 'remove', name, '--yes']);
+      await join(next, [...previous, ...next]);
+      for (const { name } of previous) await cluster.must(['member', 'remove', name, '--yes']);
       await cluster.must(['apply', '-f', withNodes(next)]);
     },
     { of: next },
   );
-  expectEnd(await cluster.coordinator(['status']), 0);
+  expectExit(await cluster.coordinator(['status']), 0);
 });
 
 test('a replaced healthy host is removed only after its replacement has joined', async () => {
   const { cluster, nodes } = world;
-  const [former, joining] = [nodes[5]!, nodes[8]!];
+  const [previous, joining] = [nodes[5]!, nodes[8]!];
   const next = nodes.slice(6, 9);
   const refused = await cluster.coordinator(['apply', '-f', withNodes(next)]);
   expect(refused.code, describeOutcome(refused)).toBe(6);
   expect(refused.stderr).toMatch(/next: .* apply -f \S+ --remove etcd5/);
-  const applied = await cluster.coordinator(['apply', '-f', withNodes(next), '--remove', former.name]);
+  const applied = await cluster.coordinator(['apply', '-f', withNodes(next), '--remove', previous.name]);
   expect(applied.code, describeOutcome(applied)).toBe(0);
   expect(applied.stderr).toContain('etcd5 will be removed after');
   expect((await cluster.must(['topology'])).stdout).toMatch(/name: etcd5\b/);
@@ -166,7 +173,7 @@ test('a replaced healthy host is removed only after its replacement has joined',
   expect(again.stderr).toContain('etcd5 will be removed after');
   await world.roundWithoutOutage(
     async () => {
-      await cluster.giveTokens([joining.name]);
+      await cluster.installTokens([joining.name]);
       await joining.startAgent();
       const outcome = await cluster.coordinator(['bootstrap', '--yes'], { timeoutMs: 180_000 });
       expect(outcome.code, describeOutcome(outcome)).toBe(0);
@@ -176,30 +183,30 @@ test('a replaced healthy host is removed only after its replacement has joined',
   );
   expect((await world.list(next))?.map(({ name }) => name).sort()).toEqual(['etcd6', 'etcd7', 'etcd8']);
   expect((await cluster.must(['topology'])).stdout).not.toMatch(/name: etcd5\b/);
-  expectEnd(await cluster.coordinator(['status']), 0);
-  expectEnd(await cluster.coordinator(['apply', '-f', withNodes(next), '--dry-run', '--exit-code']), 0);
+  expectExit(await cluster.coordinator(['status']), 0);
+  expectExit(await cluster.coordinator(['apply', '-f', withNodes(next), '--dry-run', '--exit-code']), 0);
 });
 
 test('a replaced dead host is removed immediately, before its replacement joins', async () => {
   const { cluster, nodes } = world;
   const [dead, joining] = [nodes[6]!, nodes[9]!];
   const next = nodes.slice(7);
-  await dead.endAgent();
+  await dead.terminateAgent();
   await dead.killEtcd();
   await world.roundWithoutOutage(
     async () => {
       await cluster.must(['apply', '-f', withNodes(next), '--remove', dead.name, '--yes']);
       expect((await cluster.must(['topology'])).stdout).not.toMatch(/name: etcd6\b/);
-      await cluster.giveTokens([joining.name]);
+      await cluster.installTokens([joining.name]);
       await joining.startAgent();
       await cluster.must(['bootstrap', '--yes'], { timeoutMs: 180_000 });
     },
     { of: next },
   );
-  expectEnd(await cluster.coordinator(['status']), 0);
+  expectExit(await cluster.coordinator(['status']), 0);
 });
 
 test('a two-member cluster restarts only after the outage is confirmed', async () => {
   await world.cluster.must(['member', 'remove', 'etcd7', '--yes']);
-  await restartsAll(world.nodes.slice(8));
+  await expectRestartWithOutage(world.nodes.slice(8));
 });

@@ -2,7 +2,7 @@
 import { afterAll, expect, test } from 'vitest';
 import {
   addLoopbackAddress,
-  expectEnd,
+  expectExit,
   type LoopbackAddress,
   sleep,
   testCluster,
@@ -24,7 +24,7 @@ test("etcd is not started while the host lacks its member's address, and starts 
   const cluster = await testCluster({ nodes: 1, address });
   const node = cluster.nodes[0]!;
   await cluster.prepare();
-  expectEnd(await cluster.bootstrap(), 0);
+  expectExit(await cluster.bootstrap(), 0);
 
   await powerOff(node);
   alias.remove();

@@ -3,6 +3,6 @@
  * 3.4.23.
  */
 import { rotatingEtcd } from '../support/index.js';
-import { tellDataRows } from '../worlds/loopback/data-rows.js';
+import { defineDataTests } from '../worlds/loopback/data-tests.js';
 
-tellDataRows(rotatingEtcd('3.3.25'), { swapped: true });
+defineDataTests(rotatingEtcd('3.3.25'), { swapped: true });

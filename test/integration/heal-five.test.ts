@@ -1,5 +1,5 @@
 /** Five members: two fail at once, and one fails while another is unresponsive. */
 import { rotatingEtcd } from '../support/index.js';
-import { tellFiveRows } from '../worlds/loopback/five-rows.js';
+import { defineFiveMemberTests } from '../worlds/loopback/five-member-tests.js';
 
-tellFiveRows(rotatingEtcd('3.5.30'));
+defineFiveMemberTests(rotatingEtcd('3.5.30'));

@@ -29,7 +29,7 @@ test('a member wiped while healing is paused reports the pause, and rejoins afte
       await world.cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'moving racks']);
       const mark = newestEvent(node!);
       await wipe(node!, 'killed');
-      await says(node!, mark, /^waiting rejoinDataGone .*paused until .*moving racks/);
+      await waitForEvent(node!, mark, /^waiting rejoinDataGone .*paused until .*moving racks/);
       await sleep(quietMs);
       expect(eventLines(node!, mark).filter((line) => !line.startsWith('waiting'))).toEqual([]);
       const explained = await world.cluster.must(['explain', node!.name]);
@@ -54,7 +54,7 @@ test('a second repair waits for the hold period, and proceeds when the period is
     async () => {
       const mark = newestEvent(node);
       await wipe(node, 'killed');
-      await says(node, mark, /^waiting rejoinDataGone .*next repair in \d/);
+      await waitForEvent(node, mark, /^waiting rejoinDataGone .*next repair in \d/);
       await sleep(quietMs);
       expect(eventLines(node, mark).filter((line) => !line.startsWith('waiting'))).toEqual([]);
       const { topologyFile } = world.cluster;
@@ -76,7 +76,7 @@ test("a port conflict is reported with etcd's last log line, and etcd starts onc
     await node!.killEtcd();
     other.listen(node!.ports.client, '127.0.0.1');
     await once(other, 'listening');
-    await says(node!, mark, /^waiting etcdCrashes .*next start in .*address already in use/);
+    await waitForEvent(node!, mark, /^waiting etcdCrashes .*next start in .*address already in use/);
     // The reason for the newest exit may not have been read yet, but no other line is ever quoted.
     await waitFor('explain to name the port', async () => {
       const { stdout } = await world.cluster.must(['explain', node!.name]);
@@ -104,7 +104,7 @@ test('status reports a rewritten etcd.conf during a pause, and a restart once et
   ]);
 
   await node!.killEtcd();
-  await world.whole(60_000);
+  await world.waitUntilHealthy(60_000);
   const { stdout, stderr } = await cluster.must(['status']);
   expect(stdout).toMatch(/etcd\.conf +1 .*restart pending +ETCD_MAX_TXN_OPS$/m);
   expect(stderr).toMatch(new RegExp(`^next: .* restart ${node!.name} `, 'm'));
@@ -140,8 +140,8 @@ async function rewrittenFiles(): Promise<({ node: string } & RewrittenFile)[]> {
   return JSON.parse((await world.cluster.must(['status', '-o', 'json'])).stdout).rewrittenFiles;
 }
 
-async function says(node: TestNode, mark: number, what: RegExp): Promise<void> {
-  await world.orTold(
+async function waitForEvent(node: TestNode, mark: number, what: RegExp): Promise<void> {
+  await world.withEventsOnFailure(
     waitFor(`${node.name} to report ${what.source}`, () =>
       eventLines(node, mark).some((line) => what.test(line)),
     ),

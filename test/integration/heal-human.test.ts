@@ -4,9 +4,9 @@
 import { beforeAll, expect, test } from 'vitest';
 import { waitFor } from '../support/index.js';
 import { journalOf, repairsOf } from '../worlds/loopback/agent-record.js';
-import { replaceByHand } from '../worlds/loopback/by-hand.js';
 import { wipe } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
+import { replaceManually } from '../worlds/loopback/manual-replacement.js';
 
 /** In order. Polling can miss a short stage, so any later stage also counts as reached. */
 const stages = ['removing', 'quarantining', 'adding', 'added', 'joining', 'promoting', 'finishing'];
@@ -27,7 +27,7 @@ test.each(['added', 'removing'])(
       const reached = stages.slice(stages.indexOf(stage));
       await waitFor(`the stage ${stage}`, () => reached.includes(journalOf(node)?.stage ?? ''), 30_000, 1);
       node.pauseAgent();
-      await replaceByHand(world, node);
+      await replaceManually(world, node);
       node.resumeAgent();
     });
   },
@@ -39,7 +39,7 @@ test('an agent suspended while idle accepts the manually replaced member and sta
   let id = '';
   await world.round(async () => {
     node.pauseAgent();
-    id = await replaceByHand(world, node);
+    id = await replaceManually(world, node);
     node.resumeAgent();
   });
   expect(await world.memberId(node)).toBe(id);

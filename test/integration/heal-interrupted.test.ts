@@ -1,5 +1,5 @@
 /** Interrupted repairs: the agent, etcd or both are killed at every stage. */
 import { rotatingEtcd } from '../support/index.js';
-import { tellInterruptedRows } from '../worlds/loopback/interrupted-rows.js';
+import { defineInterruptedRepairTests } from '../worlds/loopback/interrupted-repair-tests.js';
 
-tellInterruptedRows(rotatingEtcd('3.5.30'));
+defineInterruptedRepairTests(rotatingEtcd('3.5.30'));

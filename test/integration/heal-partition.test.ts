@@ -12,7 +12,7 @@ let partitions: Partitions;
 let world: HealingWorld;
 
 /** Longer than every policy delay that could trigger an action. */
-const cutMs = 6_000;
+const partitionMs = 6_000;
 
 beforeAll(async () => {
   partitions = await Partitions.start({ version: rotatingEtcd('3.3.25') });
@@ -28,14 +28,14 @@ test('an isolated leader triggers no action, the majority accepts writes, and th
   const { events } = await world.round(async (writer) => {
     partitions.isolate(leader);
     await Promise.all([
-      world.explains(leader, 'linearizable reads are failing:'),
-      ...others.map((node) => world.explains(node, `both unreachable on ${leader.name}`)),
+      world.waitForExplanation(leader, 'linearizable reads are failing:'),
+      ...others.map((node) => world.waitForExplanation(node, `both unreachable on ${leader.name}`)),
     ]);
-    await sleep(cutMs);
+    await sleep(partitionMs);
     // Two of three are a quorum: they accept writes while the old leader is still isolated.
     await writer.waitForWrites(5);
     expect(await world.list(others)).toHaveLength(3);
-    partitions.mend();
+    partitions.healAll();
   });
   expect(await ids()).toEqual(before);
   const acted = Object.values(events).flatMap((lines) => lines.filter((line) => /^decided/.test(line)));
@@ -48,8 +48,8 @@ test('a member behind a one-way partition is not replaced, and recovers with the
   const id = await world.memberId(node!);
   await world.round(async () => {
     partitions.cut([node!], others);
-    await sleep(cutMs);
-    partitions.mend();
+    await sleep(partitionMs);
+    partitions.healAll();
   });
   expect(await world.memberId(node!)).toBe(id);
   expect(world.nodes.flatMap((each) => repairsOf(each))).toEqual([]);
@@ -70,7 +70,7 @@ test('an isolated, wiped member reports that it waits for quorum, and rejoins af
       await sleep(3_000);
       expect(eventLines(node!, mark).filter((line) => /^decided/.test(line))).toEqual([]);
       expect((await world.list(others))!.map(({ id }) => id)).toContain(oldId);
-      partitions.mend();
+      partitions.healAll();
     },
     { repaired: [node!] },
   );

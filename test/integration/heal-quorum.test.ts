@@ -22,7 +22,7 @@ beforeAll(async () => {
   await powerOff(third);
   copyOfThird = copyDisk(third);
   await third.startAgent();
-  await world.whole(30_000);
+  await world.waitUntilHealthy(30_000);
   return () => world.close();
 });
 
@@ -36,8 +36,8 @@ test('with two of three members wiped, no agent acts; restoring the data of one 
       renameSync(join(first.dataDir, 'member'), stash);
       await Promise.all([first.killEtcd(), wipe(second, 'killed')]);
       await Promise.all([
-        ...[first, second].map((node) => world.explains(node, 'quorum: ')),
-        world.explains(third, 'linearizable reads are failing:'),
+        ...[first, second].map((node) => world.waitForExplanation(node, 'quorum: ')),
+        world.waitForExplanation(third, 'linearizable reads are failing:'),
       ]);
       await sleep(quietMs);
       world.nodes.forEach((node, at) => {
@@ -65,7 +65,7 @@ test('after two of three hosts lose power, the first to return waits a minute fo
   const mark = newestEvent(third);
   await world.round(async () => {
     await Promise.all([powerOff(first), powerOff(second)]);
-    await world.explains(third, 'can only start etcd');
+    await world.waitForExplanation(third, 'can only start etcd');
     await sleep(quietMs);
     expect(eventLines(third, mark).filter((line) => !line.startsWith('waiting'))).toEqual([]);
     const beforeStart = newestEvent(first);
@@ -88,7 +88,7 @@ test('a running member with deleted files keeps voting, and is replaced once a s
     async (writer) => {
       await powerOff(second);
       // Peers detect the failure by their own timeouts. Ignore the events from before that.
-      await world.explains(first, `both unreachable on ${second.name}`);
+      await world.waitForExplanation(first, `both unreachable on ${second.name}`);
       const mark = newestEvent(first);
       await wipe(first, 'running');
       await sleep(quietMs);
@@ -162,7 +162,7 @@ test('a member with a corrupt WAL is not started while the only other copy of re
       stale.resumeAgent();
       await sleep(quietMs);
       expect(await world.list([broken, stale]), 'a quorum without the last writes').toBeUndefined();
-      await world.explains(broken, 'its WAL is corrupt');
+      await world.waitForExplanation(broken, 'its WAL is corrupt');
       await good.startAgent();
     },
     // The returning host does not wait, because both peers respond.

@@ -12,9 +12,9 @@ import {
   type Outcome,
   programs,
   runProgram,
+  skewedClockEnv,
   type TestCluster,
   testCluster,
-  wrongClock,
 } from '../support/index.js';
 
 let cluster: TestCluster;
@@ -72,11 +72,11 @@ describe('the command line', () => {
   });
 
   it('prints the same help from the launcher as from the main program', async () => {
-    const whole = join(programs.coordinator, '../../dist/main.js');
+    const mainProgram = join(programs.coordinator, '../../dist/main.js');
     for (const args of [['--help'], ['help', 'restore'], ['quota', 'set', '-h'], ['nothing', '--help']]) {
       const [quick, slow] = await Promise.all([
         coordinator(args),
-        runProgram(process.execPath, [whole, ...args]),
+        runProgram(process.execPath, [mainProgram, ...args]),
       ]);
       expect({ ...quick, tookMs: 0 }).toEqual({ ...slow, tookMs: 0 });
     }
@@ -209,10 +209,10 @@ describe('apply with an edited topology', () => {
     return file;
   };
   const healing = (text: string, policy: string) => text.replace(/^healing: .*$/m, `healing: ${policy}`);
-  const kept = () => readFileSync(join(cluster.stateDir, 'cluster.yaml'), 'utf8');
+  const storedTopology = () => readFileSync(join(cluster.stateDir, 'cluster.yaml'), 'utf8');
 
   it('refuses a new cluster name with exit code 6, reports the key and stores nothing', async () => {
-    const before = kept();
+    const before = storedTopology();
     const file = edited((text) => healing(text.replace('name: test', 'name: other'), '{ mode: watch }'));
     expectFailure(
       await cluster.coordinator(['apply', '-f', file]),
@@ -221,7 +221,7 @@ describe('apply with an edited topology', () => {
       /^ {2}where: name: "test" -> "other"$/m,
       /--state NEWDIR init -f/,
     );
-    expect(kept()).toBe(before);
+    expect(storedTopology()).toBe(before);
   });
 
   it('corrects an address that was wrong at init', async () => {
@@ -232,19 +232,19 @@ describe('apply with an edited topology', () => {
     const applied = await cluster.coordinator(['apply', '-f', file]);
     expect(applied.code, describeOutcome(applied)).toBe(0);
     expect(applied.stdout).toBe('nodes[2].address: "127.0.0.1" -> "127.0.0.9"\n');
-    expect(kept()).toContain('127.0.0.9');
+    expect(storedTopology()).toContain('127.0.0.9');
     expect((await cluster.coordinator(['apply', '-f', edited(() => before)])).code).toBe(0);
   });
 
   it('only prints the change in a dry run, and otherwise stores it for the bootstrap', async () => {
-    const before = kept();
+    const before = storedTopology();
     const file = edited((text) => healing(text, '{ orphan: 20m }'));
     const dry = await cluster.coordinator(['apply', '-f', file, '--dry-run']);
     expect([dry.code, dry.stdout], describeOutcome(dry)).toEqual([0, 'healing.orphan: "15m" -> "20m"\n']);
-    expect(kept()).toBe(before);
+    expect(storedTopology()).toBe(before);
     const applied = await cluster.coordinator(['apply', '-f', file]);
     expect(applied.code, describeOutcome(applied)).toBe(0);
-    expect(kept()).toContain('orphan: 20m');
+    expect(storedTopology()).toContain('orphan: 20m');
   });
 });
 
@@ -361,7 +361,7 @@ describe('the CA files in the state directory', () => {
   });
 
   it('an expired CA is reported with exit code 7', async () => {
-    const env = wrongClock('+8000d');
+    const env = skewedClockEnv('+8000d');
     expectCa(
       await cluster.coordinator(['token', 'etcd0'], { env }),
       /the agent CA cannot be used: it expired at 20\d\d-/,

@@ -7,16 +7,16 @@ import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import {
+  defaultEtcdVersion,
   describeOutcome,
   etcdBinaries,
   mountSmall,
   type Outcome,
+  skewedClockEnv,
   type TestCluster,
   type TestNode,
   testCluster,
-  usualVersion,
   waitFor,
-  wrongClock,
 } from '../support/index.js';
 import { powerOff } from '../worlds/loopback/faults.js';
 
@@ -67,17 +67,17 @@ async function refusedBootstrap(): Promise<Outcome> {
 /** Restarts the agent with different settings or environment variables until the end of the test. */
 async function agentWith(settings: Record<string, string>, env: Record<string, string> = {}, who = node) {
   undo.push(async () => {
-    await who.endAgent();
+    await who.terminateAgent();
     who.configure({});
     await who.startAgent();
   });
-  await who.endAgent();
+  await who.terminateAgent();
   who.configure(settings);
   await who.startAgent(env);
 }
 
 /** Only `--version` is run, so a stub is enough to test that etcd 3.5.1 is refused. */
-function etcdThatSays(version: string): string {
+function stubEtcd(version: string): string {
   const path = join(cluster.dir, `etcd-${version}`);
   writeFileSync(path, `#!/bin/sh\necho "etcd Version: ${version}"\n`);
   chmodSync(path, 0o755);
@@ -125,11 +125,13 @@ describe('a host', () => {
       'etcd1 etcd-version',
       'etcd2 etcd-version',
     ]);
-    expect(found[1]!.message).toBe(`3.4.23, but etcd0 has ${usualVersion}, etcd2 has ${usualVersion}`);
+    expect(found[1]!.message).toBe(
+      `3.4.23, but etcd0 has ${defaultEtcdVersion}, etcd2 has ${defaultEtcdVersion}`,
+    );
   });
 
   it('with etcd 3.5.1 fails check because that version can lose consistency', async () => {
-    await agentWith({ etcdBinary: etcdThatSays('3.5.1') });
+    await agentWith({ etcdBinary: stubEtcd('3.5.1') });
     const found = (await failures()).find(({ node: name }) => name === 'etcd1');
     expect(found).toMatchObject({ check: 'etcd-version' });
     expect(found!.message).toContain('3.5.1 can lose consistency');
@@ -171,17 +173,17 @@ describe('a host', () => {
       next: expect.stringMatching(/^on etcd1: chronyc makestep/),
     };
     expect(await failures(0)).toEqual([]);
-    await agentWith({}, wrongClock('-730d'));
+    await agentWith({}, skewedClockEnv('-730d'));
     expect(await failures(7)).toEqual([expect.objectContaining(behind)]);
     rmSync(join(node.stateDir, 'identity.json'));
-    await node.endAgent();
-    await cluster.giveTokens(['etcd1']);
-    await node.startAgent(wrongClock('-730d'));
+    await node.terminateAgent();
+    await cluster.installTokens(['etcd1']);
+    await node.startAgent(skewedClockEnv('-730d'));
     expect(await failures(7)).toEqual([expect.objectContaining(behind)]);
   });
 
   it('whose clock is ten seconds ahead fails check and bootstrap', async () => {
-    await agentWith({}, wrongClock('+10s'));
+    await agentWith({}, skewedClockEnv('+10s'));
     const [finding, ...more] = await failures();
     expect(more).toEqual([]);
     expect(finding).toMatchObject({
@@ -189,8 +191,10 @@ describe('a host', () => {
       check: 'clock',
       next: expect.stringMatching(/^on etcd1: chronyc makestep/),
     });
-    const told = /^\+(\d+\.\d+) s offset from the coordinator \(± (\d+\.\d+) s\)$/.exec(finding!.message);
-    const [aheadS, uncertainS] = [Number(told?.[1]), Number(told?.[2])];
+    const offsetMatch = /^\+(\d+\.\d+) s offset from the coordinator \(± (\d+\.\d+) s\)$/.exec(
+      finding!.message,
+    );
+    const [aheadS, uncertainS] = [Number(offsetMatch?.[1]), Number(offsetMatch?.[2])];
     expect(Math.abs(aheadS - 10), finding!.message).toBeLessThanOrEqual(uncertainS + 0.05);
     await refusedBootstrap();
   });
@@ -212,7 +216,7 @@ describe('a host', () => {
   });
 
   it('whose agent is not running fails check and bootstrap with exit code 5', async () => {
-    await node.endAgent();
+    await node.terminateAgent();
     undo.push(() => node.startAgent());
     const [finding, ...more] = await failures(5);
     expect(more).toEqual([]);
@@ -250,7 +254,7 @@ describe('a full agent state disk', () => {
     const only = small.nodes[0]!;
     const disk = mountSmall(only.stateDir, '4m', skip);
     undo.push(disk.unmount);
-    undo.push(() => only.endAgent());
+    undo.push(() => only.terminateAgent());
     undo.push(async () => {
       for (const pid of only.etcdPids()) process.kill(pid, 'SIGKILL');
     });

@@ -87,10 +87,11 @@ describe('Ctrl-C during a check', () => {
   it('closes the temporary listeners, so the next check finds the ports free', async (context) => {
     const cluster = await clusterOf(context, { nodes: 2 });
     await cluster.prepare();
-    const pressed = () => interruptAt(cluster.startCoordinator(['check']), /^Check \.\.\.$/, 30);
-    let interrupted = await pressed();
+    const interruptCheck = () => interruptAt(cluster.startCoordinator(['check']), /^Check \.\.\.$/, 30);
+    let interrupted = await interruptCheck();
     // The check may finish before the signal arrives, but not five times in a row.
-    for (let again = 1; again <= 4 && interrupted.code === 0; again += 1) interrupted = await pressed();
+    for (let again = 1; again <= 4 && interrupted.code === 0; again += 1)
+      interrupted = await interruptCheck();
     expectInterrupted(interrupted);
     const outcome = await cluster.coordinator(['check']);
     expect(outcome.code, describeOutcome(outcome)).toBe(0);

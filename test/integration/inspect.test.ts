@@ -10,10 +10,10 @@ import { parse, stringify } from 'yaml';
 import {
   clusterOf,
   describeOutcome,
+  etcdctlTimeouts,
   etcdVersions,
   fingerprint,
   freePorts,
-  patientEtcdctl,
   programs,
   rotatingEtcd,
   runProgram,
@@ -47,7 +47,7 @@ async function inspect(cluster: TestCluster, env: Variables, ...args: string[]) 
 
 async function etcdctl({ binaries }: TestCluster, env: Variables, ...args: string[]): Promise<string> {
   const outcome = await runProgram(binaries.etcdctl, args, {
-    env: { ETCDCTL_API: '3', ...patientEtcdctl, ...env },
+    env: { ETCDCTL_API: '3', ...etcdctlTimeouts, ...env },
   });
   if (outcome.code !== 0) throw new Error(describeOutcome(outcome));
   return outcome.stdout;
@@ -177,7 +177,7 @@ test("the runbook's layout is audited as a client and through agents, and nothin
   cluster.writeTopology(stringify(topology));
   await cluster.must(['init', '-f', topologyFile]);
   for (const [at, node] of [etcd0, etcd1].entries()) {
-    await node.keepJoinToken((await cluster.must(['token', nodes[at + 1]!.name])).stdout.trim());
+    await node.installJoinToken((await cluster.must(['token', nodes[at + 1]!.name])).stdout.trim());
     hosts[at]!.stdin!.write('\n');
     await waitFor('the agent', () => acceptsConnections('127.0.0.1', node.ports.agent, 1_000), 60_000);
   }

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, beforeEach, expect, test } from 'vitest';
-import { expectEnd, type TestCluster, testCluster } from '../support/index.js';
+import { expectExit, type TestCluster, testCluster } from '../support/index.js';
 
 const magic = { deb: Buffer.from('!<arch>\n'), rpm: Buffer.from([0xed, 0xab, 0xee, 0xdb]) };
 
@@ -50,14 +50,14 @@ test('each host gets the newest package for its format and architecture from a w
   const files = [...others, ...newest].map((name) => packageFile(name));
   for (const [at, system] of ['debian-arm64', 'el9-arm64', 'el8'].entries()) {
     const outcome = await install(system, '--dry-run', '--package', ...files);
-    expectEnd(outcome, 0);
+    expectExit(outcome, 0);
     expect([...others, ...newest].filter((name) => outcome.stdout.includes(name))).toEqual([newest[at]]);
   }
 });
 
 test('two different files with the same version are a usage error', async () => {
   const name = 'etcd-agent-0.2.0-1.x86_64.rpm';
-  expectEnd(await install('el8', '--package', packageFile(name), packageFile(name, 'signed')), 2);
+  expectExit(await install('el8', '--package', packageFile(name), packageFile(name, 'signed')), 2);
   expect(existsSync(mock('calls'))).toBe(false);
 });
 
@@ -69,7 +69,7 @@ test.each([
     readdirSync(cluster.stateDir, { recursive: true }).filter((name) => /token/.test(String(name)));
   const before = stateFiles();
   const outcome = await install(system, '--package', packageFile('etcd-agent-0.2.0-1.x86_64.rpm'));
-  expectEnd(outcome, 6);
+  expectExit(outcome, 6);
   for (const fact of facts) expect(errorOf(outcome.stdout).what).toContain(fact);
   expect(readFileSync(mock('calls'), 'utf8')).toBe('probe_host\n');
   expect(stateFiles()).toEqual(before);
@@ -82,7 +82,7 @@ test.each([
 ])('the advice fits a host that reports "%s"', async (message, expected) => {
   writeFileSync(mock('rejection'), `${message}\n`);
   const outcome = await install('el8', '--package', packageFile('etcd-agent-0.2.0-1.x86_64.rpm'));
-  expectEnd(outcome, 1);
+  expectExit(outcome, 1);
   const { next } = errorOf(outcome.stdout);
   expect({ sign: next.includes('--sign'), import: next.includes('rpm --import') }).toEqual(expected);
 });

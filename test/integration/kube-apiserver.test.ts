@@ -2,7 +2,7 @@
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { expectEnd, type Outcome } from '../support/index.js';
+import { expectExit, type Outcome } from '../support/index.js';
 import { KubernetesWorld, lifeMsMax, whyUnavailable } from '../worlds/kubernetes/kubernetes-world.js';
 
 const createCompanyCa = `
@@ -56,7 +56,7 @@ else
     await world.must('openssl verify -CAfile root.pem -untrusted issuing.pem etc/kubernetes/etcd/client.pem');
 
     const refused = await world.run('coordinator auth enable --yes');
-    expectEnd(refused, 6);
+    expectExit(refused, 6);
     await world.must(
       `${refused.stderr
         .split(/^ *next:/m)

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import type { LiveDocument } from '@etcd-agent/coordinator';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import {
-  expectEnd,
+  expectExit,
   programs,
   type Running,
   type TestCluster,
@@ -82,15 +82,15 @@ test('ui listens on loopback and refuses requests without its token, from other 
 
   ui.kill('SIGUSR2');
   expect((await signIn(ui, 1)).page).toBe(page);
-  expectEnd(await cluster.coordinator(['ui', '--port', new URL(page).port]), 1, 'EADDRINUSE');
+  expectExit(await cluster.coordinator(['ui', '--port', new URL(page).port]), 1, 'EADDRINUSE');
   ui.kill('SIGINT');
-  expectEnd(await ui.ended, 0);
+  expectExit(await ui.ended, 0);
 });
 
 test('ui and status --watch report a failed agent and a missing state directory', async () => {
-  await cluster.giveTokens();
+  await cluster.installTokens();
   await cluster.startAgents();
-  expectEnd(await cluster.bootstrap(), 0);
+  expectExit(await cluster.bootstrap(), 0);
   const [ui, watch] = [start('ui'), start('status', '--watch', '-o', 'json')];
   const { page, cookie } = await signIn(ui);
   const stream = await send(`${page}events`, { cookie });
@@ -138,13 +138,13 @@ test('ui and status --watch report a failed agent and a missing state directory'
   );
   await printed('exitCode', 0);
 
-  await cluster.node('etcd2').endAgent();
+  await cluster.node('etcd2').terminateAgent();
   const degraded = await shown(
     'a failed agent',
     ({ cluster: live }) => live?.quorum.healthy === 3 && /ECONNREFUSED/.test(live.nodes[2]!.agent.state),
   );
   const status = await cluster.coordinator(['status', '-o', 'json']);
-  expectEnd(status, 3);
+  expectExit(status, 3);
   expect(degraded.verdict).toBe('degraded');
   expect(degraded.advice.map(({ text }) => `next: ${text}\n`).join('')).toBe(
     status.stderr.replace('; then run the same command again', ''),
@@ -165,7 +165,7 @@ test('ui and status --watch report a failed agent and a missing state directory'
   stream.destroy();
   await waitFor('ui to disconnect from the cluster', () => socketsOf(ui.pid).length === 1, waitMs);
   watch.kill('SIGINT');
-  expectEnd(await watch.ended, 0);
+  expectExit(await watch.ended, 0);
 });
 
 test('in a terminal, status --watch adapts to the window size and exits on Ctrl-C', async () => {

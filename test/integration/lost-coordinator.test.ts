@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { connectEtcd, type EtcdError } from '@etcd-agent/etcd';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
-  expectEnd,
+  expectExit,
   mountSmall,
   rotatingEtcd,
   type SmallDisk,
@@ -12,7 +12,7 @@ import {
   waitFor,
 } from '../support/index.js';
 import { eventLines, repairsOf } from '../worlds/loopback/agent-record.js';
-import { askV2, type EtcdCredentials } from '../worlds/loopback/etcd-access.js';
+import { type EtcdCredentials, requestV2 } from '../worlds/loopback/etcd-access.js';
 import { powerOff, wipe } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { Writer } from '../worlds/loopback/writer.js';
@@ -48,8 +48,8 @@ beforeAll(async () => {
   for (const name of ['app', 'revoked']) await cluster.must(['certs', 'client', name, '--out', path(name)]);
   await cluster.must(['certs', 'revoke', 'revoked', '--yes']);
   for (const words of ['user add app --no-password', 'role add root', 'user grant-role app root'])
-    expectEnd(await cluster.etcdctl(words.split(' ')), 0);
-  if (hasV2) expect(await askV2(cluster, cluster.nodes[0]!, 'PUT', 'flannel')).toBe(201);
+    expectExit(await cluster.etcdctl(words.split(' ')), 0);
+  if (hasV2) expect(await requestV2(cluster, cluster.nodes[0]!, 'PUT', 'flannel')).toBe(201);
   await cluster.must(['auth', 'enable', '--yes']);
   writer = await Writer.start(cluster, 'app/', cluster.nodes, credentialsOf('app'));
   renameSync(cluster.stateDir, path('lost'));
@@ -93,11 +93,11 @@ test('an agent stays with its coordinator unless root passes --replace-coordinat
   const node = world.nodes[0]!;
   const identity = node.read('agent', 'identity.json');
   expect(identity).toBeDefined();
-  expectEnd(await enrol(node), 1, '--replace-coordinator');
+  expectExit(await enrol(node), 1, '--replace-coordinator');
   // With the same cluster name, only the agent can tell that the coordinator is a different one.
   const sameName = { stateDir: path('same-name') };
   await cluster.must(['init', '-f', path('lost', 'cluster.yaml')], sameName);
-  await node.keepJoinToken((await cluster.must(['token', node.name], sameName)).stdout);
+  await node.installJoinToken((await cluster.must(['token', node.name], sameName)).stdout);
   const { code, stdout, stderr } = await cluster.coordinator(['check'], sameName);
   expect(code).not.toBe(0);
   expect(stdout + stderr).toContain('--replace-coordinator');
@@ -115,10 +115,10 @@ test('re-enrolment leaves etcd running, and a repair waits until every agent has
 
   await powerOff(second);
   await second.startAgent();
-  await world.whole(60_000);
+  await world.waitUntilHealthy(60_000);
 
   await wipe(first, 'killed');
-  await world.orTold(
+  await world.withEventsOnFailure(
     waitFor(
       'the repair to wait',
       () => eventLines(first).some((line) => line.includes('new coordinator')),
@@ -127,8 +127,8 @@ test('re-enrolment leaves etcd running, and a repair waits until every agent has
   );
   expect(repairsOf(first)).toEqual([]);
   await reenrol(third);
-  await world.orTold(waitFor('the repair', () => repairsOf(first).length === 1, 90_000));
-  await world.whole(60_000);
+  await world.withEventsOnFailure(waitFor('the repair', () => repairsOf(first).length === 1, 90_000));
+  await world.waitUntilHealthy(60_000);
 });
 
 test('the previous coordinator cannot reach any agent', async () => {
@@ -149,7 +149,7 @@ test('undo returns a taken node to the previous spec and files', async () => {
   expect(files()).not.toEqual(before);
   await adopt('undo');
   expect(files()).toEqual(before);
-  await world.whole(60_000);
+  await world.waitUntilHealthy(60_000);
 });
 
 test('take and finish keep the members, their settings and the revocations, and a wiped member is repaired', async () => {
@@ -175,14 +175,14 @@ test('take and finish keep the members, their settings and the revocations, and 
   expect(status.hardening).not.toEqual([]);
   if (hasV2) {
     expect((await hardening()).slice(-2)).toEqual(['v2Keys', 'v2Api']);
-    expect(await askV2(cluster, nodes[0]!, 'DELETE', 'flannel')).toBe(200);
+    expect(await requestV2(cluster, nodes[0]!, 'DELETE', 'flannel')).toBe(200);
     expect(await hardening()).not.toContain('v2Keys');
   }
 
   const node = cluster.node('etcd1');
   await wipe(node, 'killed');
-  await world.orTold(waitFor('the repair', () => repairsOf(node).length === 1, 90_000));
-  await world.whole(60_000);
+  await world.withEventsOnFailure(waitFor('the repair', () => repairsOf(node).length === 1, 90_000));
+  await world.waitUntilHealthy(60_000);
   for (const { clientURL: endpoint } of nodes) {
     const revoked = await connectEtcd({ endpoint, ...credentialsOf('revoked'), deadlineMs: 2_000 });
     // Without the revocation, etcd would answer and deny the request.
@@ -193,7 +193,7 @@ test('take and finish keep the members, their settings and the revocations, and 
   await writer.waitForWrites(2 * nodes.length);
   const written = await writer.stop();
   expect(written.refusals.permissionDenied).toBeUndefined();
-  await world.expectKept(written);
+  await world.expectWritesKept(written);
 });
 
 function adopt(...words: string[]) {
@@ -210,7 +210,7 @@ async function enrol(node: TestNode, ...options: string[]) {
 
 /** The coordinator completes the enrolment when it next connects. */
 async function reenrol(...nodes: TestNode[]): Promise<void> {
-  for (const node of nodes) expectEnd(await enrol(node, '--replace-coordinator'), 0);
+  for (const node of nodes) expectExit(await enrol(node, '--replace-coordinator'), 0);
   await world.cluster.coordinator(['adopt', 'inspect', ...connection]);
 }
 

@@ -6,7 +6,7 @@ import type { AgentEvent, HealStatus } from '@etcd-agent/protocol';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   type EtcdVersion,
-  expectEnd,
+  expectExit,
   rotatingEtcd,
   sleep,
   type TestCluster,
@@ -30,7 +30,7 @@ class Site {
     const site = new Site(await testCluster({ version, nodes }));
     site.configure(maintenance);
     await site.cluster.prepare();
-    expectEnd(await site.cluster.bootstrap(), 0);
+    expectExit(await site.cluster.bootstrap(), 0);
     const credentials = await etcdCredentials(site.cluster);
     site.admins = await Promise.all(
       site.cluster.nodes.map(({ clientURL }) =>
@@ -71,7 +71,7 @@ class Site {
   async fragment(): Promise<void> {
     for (let mark = 0; mark < quotaBytes / 2 / valueBytes; mark++) await this.put('/fragment', mark);
     const { revision } = await this.admins[0]!.status();
-    expectEnd(await this.cluster.etcdctl(['compact', '--physical', revision]), 0);
+    expectExit(await this.cluster.etcdctl(['compact', '--physical', revision]), 0);
     // etcd updates the in-use size only on later writes.
     await waitFor(
       'free pages on every member',
@@ -158,7 +158,7 @@ class Site {
     await waitFor(
       'a full database',
       async () => {
-        expectEnd(await this.cluster.etcdctl(['defrag']), 0);
+        expectExit(await this.cluster.etcdctl(['defrag']), 0);
         for (const alarm of await admin.alarms()) await admin.disarm(alarm);
         while (await this.tryPut(keyOf(written), written)) written += 1;
         return (written + present) * valueBytes >= 0.93 * quotaBytes && (await admin.alarms()).length > 0;
@@ -200,7 +200,7 @@ describe(`three members with etcd ${version}`, () => {
       await site.fragment();
       await site.apply(`${thresholds}, ${closedWindow()}`);
       await site.allWaitFor('defragment/window');
-      expectEnd(await site.cluster.coordinator(['status']), 0);
+      expectExit(await site.cluster.coordinator(['status']), 0);
 
       await site.cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'test']);
       await site.apply(thresholds);
@@ -251,8 +251,8 @@ describe(`three members with etcd ${version}`, () => {
     const report = () => site.events('done', 'measurePrefixes:').at(-1)?.evidence?.prefix1 === '/hoard/';
     await waitFor('a report of the largest prefix', report, waitMs, 200);
     await site.allWaitFor('quotaFull');
-    expectEnd(await site.cluster.coordinator(['status']), 3, ' data list /hoard/');
-    expectEnd(await site.cluster.coordinator(['data', 'list', '/hoard/']), 0);
+    expectExit(await site.cluster.coordinator(['status']), 3, ' data list /hoard/');
+    expectExit(await site.cluster.coordinator(['data', 'list', '/hoard/']), 0);
 
     // An active agent polls at least twice a second, so a loop would add many steps.
     await waitFor(
@@ -323,10 +323,10 @@ describe('interruptions', () => {
     const save = site.cluster.startCoordinator(['snapshot', 'save', join(site.cluster.dir, 'saved.db')]);
     await sleep(8_000);
     expect(existsSync(join(site.cluster.dir, 'saved.db'))).toBe(false);
-    await node.endAgent('SIGTERM');
+    await node.terminateAgent('SIGTERM');
     expect(marker(node)).toBe(true);
     await node.startAgent();
-    await node.endAgent('SIGKILL');
+    await node.terminateAgent('SIGKILL');
     await node.startAgent();
     await sleep(15_000);
     expect(site.cluster.etcdPids()).toEqual(pids);

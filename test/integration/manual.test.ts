@@ -54,13 +54,13 @@ const confirmed = ['--yes', '--confirm', 'test'];
 
 let world: HealingWorld;
 /** Values for the placeholders in the pages. */
-const meant: Record<string, string> = {};
+const placeholders: Record<string, string> = {};
 
 beforeAll(async () => {
   world = await HealingWorld.start({ version: rotatingEtcd('3.5.30'), nodes: 3 });
   const { dir, topologyFile } = world.cluster;
   writeFileSync(join(dir, 'passphrase'), 'correct horse battery\n');
-  Object.assign(meant, {
+  Object.assign(placeholders, {
     passphrase: join(dir, 'passphrase'),
     '/root/passphrase': join(dir, 'passphrase'),
     'coordinator.state': join(dir, 'coordinator.state'),
@@ -73,11 +73,11 @@ beforeAll(async () => {
 });
 
 /** Runs one command from a page. `more` holds extra arguments, such as flags that answer its prompts. */
-async function type(line: string, more: readonly string[] = [], code = 0): Promise<Outcome> {
+async function runDocumented(line: string, more: readonly string[] = [], code = 0): Promise<Outcome> {
   expect(commands, 'a line of the manual').toContain(line);
   tried.add(line);
   const words = [...line.matchAll(/"([^"]*)"|(\S+)/g)].map(([, quoted, plain]) => quoted ?? plain!);
-  const typed = words.map((word) => meant[word] ?? word);
+  const typed = words.map((word) => placeholders[word] ?? word);
   const [flag, state] = typed;
   const outcome = await world.cluster.coordinator(
     flag === '--state' ? typed.slice(2).concat(more) : [...typed, ...more],
@@ -100,64 +100,64 @@ const healthy = () =>
 
 test('backup.md: snapshots are saved and tested, and the state is exported and imported', async () => {
   const { dir } = world.cluster;
-  await type('snapshot save', [join(dir, 'now.db')]);
-  await type('state export coordinator.state --passphrase-file passphrase');
-  await type('snapshot save /srv/backup --verify');
+  await runDocumented('snapshot save', [join(dir, 'now.db')]);
+  await runDocumented('state export coordinator.state --passphrase-file passphrase');
+  await runDocumented('snapshot save /srv/backup --verify');
   const [newest] = readdirSync(dir).filter((name) => name.endsWith('.snapshot.db'));
-  meant.FILE = join(dir, newest!);
-  await type('snapshot verify FILE');
-  expect((await type('snapshot list')).stdout).toContain(newest!);
-  await type('state export /srv/backup/coordinator.state --passphrase-file /root/passphrase');
-  Object.assign(meant, { NEWDIR: join(dir, 'imported') });
-  const snapshot = meant.FILE;
-  meant.FILE = join(dir, 'second.state');
-  await type('--state NEWDIR state import FILE --passphrase-file /root/passphrase');
-  await type('state refresh --dry-run');
-  await type('state refresh');
-  meant.FILE = snapshot;
+  placeholders.FILE = join(dir, newest!);
+  await runDocumented('snapshot verify FILE');
+  expect((await runDocumented('snapshot list')).stdout).toContain(newest!);
+  await runDocumented('state export /srv/backup/coordinator.state --passphrase-file /root/passphrase');
+  Object.assign(placeholders, { NEWDIR: join(dir, 'imported') });
+  const snapshot = placeholders.FILE;
+  placeholders.FILE = join(dir, 'second.state');
+  await runDocumented('--state NEWDIR state import FILE --passphrase-file /root/passphrase');
+  await runDocumented('state refresh --dry-run');
+  await runDocumented('state refresh');
+  placeholders.FILE = snapshot;
 });
 
 test('maintenance.md: space is freed, healing is paused, and a member is removed and re-added', async () => {
-  await type('quota');
-  await type('compact', yes);
-  await type('defrag --dry-run');
-  await type('defrag', yes);
-  await type('alarm list');
-  await type('alarm disarm NOSPACE');
-  await type('apply -f cluster.yaml --dry-run');
-  await type('apply -f cluster.yaml');
-  await type('member move-leader etcd1');
-  await type('restart', yes);
-  await type('restart --pending', yes);
-  await type('quota set 4GiB', yes);
+  await runDocumented('quota');
+  await runDocumented('compact', yes);
+  await runDocumented('defrag --dry-run');
+  await runDocumented('defrag', yes);
+  await runDocumented('alarm list');
+  await runDocumented('alarm disarm NOSPACE');
+  await runDocumented('apply -f cluster.yaml --dry-run');
+  await runDocumented('apply -f cluster.yaml');
+  await runDocumented('member move-leader etcd1');
+  await runDocumented('restart', yes);
+  await runDocumented('restart --pending', yes);
+  await runDocumented('quota set 4GiB', yes);
   expect((await world.cluster.must(['topology'])).stdout).toContain('quotaBackendBytes: 4294967296');
-  await type('heal pause --for 2h --reason "new memory"');
-  await type('heal resume');
-  await type('member remove etcd1', yes);
-  await type('member replace etcd1', yes);
+  await runDocumented('heal pause --for 2h --reason "new memory"');
+  await runDocumented('heal resume');
+  await runDocumented('member remove etcd1', yes);
+  await runDocumented('member replace etcd1', yes);
   await healthy();
-  await type('token etcd1 --replace');
-  await type('bootstrap', yes);
-  await type('node accept-disk etcd1');
+  await runDocumented('token etcd1 --replace');
+  await runDocumented('bootstrap', yes);
+  await runDocumented('node accept-disk etcd1');
   // The page documents that this is refused after a successful bootstrap.
-  await type('bootstrap --reset', yes, 6);
+  await runDocumented('bootstrap --reset', yes, 6);
 });
 
 test('recovery.md: a restore is undone, keys are deleted, and a lost quorum is recovered', async () => {
-  await type('status');
-  await type('explain NODE');
-  await type('restore FILE --dry-run');
-  await type('restore FILE', confirmed);
-  await type('restore undo', confirmed);
-  await type('data list');
-  await type('data delete --preset kubernetes --dry-run');
-  await type('data delete --preset openshift', confirmed);
-  await type('audit list');
+  await runDocumented('status');
+  await runDocumented('explain NODE');
+  await runDocumented('restore FILE --dry-run');
+  await runDocumented('restore FILE', confirmed);
+  await runDocumented('restore undo', confirmed);
+  await runDocumented('data list');
+  await runDocumented('data delete --preset kubernetes --dry-run');
+  await runDocumented('data delete --preset openshift', confirmed);
+  await runDocumented('audit list');
   const lost = world.nodes.slice(0, 2);
   await Promise.all(lost.map((node) => wipe(node, 'killed')));
   await waitFor('no quorum', async () => (await world.list()) === undefined, 30_000);
-  await type('recover --dry-run');
-  await type('recover', confirmed);
+  await runDocumented('recover --dry-run');
+  await runDocumented('recover', confirmed);
   await healthy();
 });
 

@@ -5,7 +5,14 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { describeOutcome, expectEnd, sleep, type TestNode, usualVersion, waitFor } from '../support/index.js';
+import {
+  defaultEtcdVersion,
+  describeOutcome,
+  expectExit,
+  sleep,
+  type TestNode,
+  waitFor,
+} from '../support/index.js';
 import { eventLines, newestEvent, quarantinesOn, repairsOf } from '../worlds/loopback/agent-record.js';
 import { powerOff } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
@@ -18,7 +25,7 @@ let [first, second, third]: readonly TestNode[] = [];
 const quietMs = 4_000;
 
 beforeAll(async () => {
-  world = await HealingWorld.start({ version: usualVersion });
+  world = await HealingWorld.start({ version: defaultEtcdVersion });
   [first, second, third] = world.nodes;
   // A newly started agent refuses repairs until its watch period has passed.
   await waitFor('the watch period of the agents to pass', async () => {
@@ -30,31 +37,31 @@ beforeAll(async () => {
 });
 
 test('a dry run prints the plan and changes nothing', async () => {
-  const before = await everything();
-  const removal = await told(['member', 'remove', third!.name, '--dry-run'], 0);
+  const before = await observeState();
+  const removal = await runJson(['member', 'remove', third!.name, '--dry-run'], 0);
   expect(removal).toMatchObject({ outcome: 'planned', node: third!.name, memberId: idOf(before, third!) });
   expect(removal.guards).toMatchObject([{ guard: 'quorum', ok: true }]);
-  const replacement = await told(['member', 'replace', third!.name, '--dry-run'], 0);
+  const replacement = await runJson(['member', 'replace', third!.name, '--dry-run'], 0);
   expect(replacement).toMatchObject({ outcome: 'planned', node: third!.name, accepted: false });
   expect((replacement.guards as { ok: boolean }[]).map(({ ok }) => ok)).not.toContain(false);
   expect((replacement.steps as string[]).join('; ')).toMatch(/stop etcd.*remove the member.*add the node/);
-  expect(await everything()).toEqual(before);
+  expect(await observeState()).toEqual(before);
 });
 
 test('with one host down, the quorum guard refuses to remove or replace another member', async () => {
-  const before = await everything();
+  const before = await observeState();
   await powerOff(second!);
   const commands = ['remove', 'replace'].flatMap((what) => [
     ['member', what, third!.name, '--dry-run'],
     ['member', what, third!.name, '--yes'],
   ]);
-  for (const refused of await Promise.all(commands.map((args) => told(args, 6)))) {
+  for (const refused of await Promise.all(commands.map((args) => runJson(args, 6)))) {
     expect(refused).toMatchObject({ outcome: 'refused' });
     expect(refused.guards).toContainEqual(expect.objectContaining({ guard: 'quorum', ok: false }));
   }
   await second!.startAgent();
-  await world.whole(30_000);
-  expect(await everything()).toEqual(before);
+  await world.waitUntilHealthy(30_000);
+  expect(await observeState()).toEqual(before);
 });
 
 test('a replaced member rejoins with a new ID, and its previous data is quarantined', async () => {
@@ -62,7 +69,7 @@ test('a replaced member rejoins with a new ID, and its previous data is quaranti
   let replaced: Document = {};
   await world.roundWithoutOutage(
     async () => {
-      replaced = await told(['member', 'replace', third!.name, '--yes', '--timeout', '60s'], 0);
+      replaced = await runJson(['member', 'replace', third!.name, '--yes', '--timeout', '60s'], 0);
     },
     { repaired: [] },
   );
@@ -80,35 +87,35 @@ test('a member removed while running stays out and keeps its data until member r
   const written = await whileWriting('removed/', async () => {
     let mark = newestEvent(third!);
     expect(await removal(third!)).toMatchObject({ outcome: 'removed', memberId: oldId, missed: [] });
-    await world.whole(30_000, [first!, second!]);
-    await saysWhy(third!, oldId, mark);
+    await world.waitUntilHealthy(30_000, [first!, second!]);
+    await waitForRemovalEvent(third!, oldId, mark);
     // A restarted agent learns of the removal from its stored spec.
     mark = newestEvent(third!);
-    await third!.endAgent();
+    await third!.terminateAgent();
     await third!.startAgent();
-    await saysWhy(third!, oldId, mark);
+    await waitForRemovalEvent(third!, oldId, mark);
     expect(third!.etcdPids()).toEqual([]);
     expect(walsIn(third!.dataDir)).not.toEqual([]);
   });
-  await world.expectKept(written, [first!, second!]);
+  await world.expectWritesKept(written, [first!, second!]);
   expect(world.cluster.record()).toMatchObject({ unwanted: [third!.name] });
 
   // Two healthy voters may shrink to one.
-  await told(['member', 'remove', second!.name, '--dry-run'], 0);
+  await runJson(['member', 'remove', second!.name, '--dry-run'], 0);
   expect(world.cluster.record()).toMatchObject({ unwanted: [third!.name] });
 
   await world.round(async () => {
-    const replaced = await told(['member', 'replace', third!.name, '--yes', '--timeout', '60s'], 0);
+    const replaced = await runJson(['member', 'replace', third!.name, '--yes', '--timeout', '60s'], 0);
     expect(replaced).toMatchObject({ outcome: 'healthy', oldMemberId: oldId });
   });
-  await world.expectKept(written);
+  await world.expectWritesKept(written);
   expect(world.cluster.record()).toMatchObject({ unwanted: [] });
   expect(await world.memberId(third!)).not.toBe(oldId);
 });
 
 test('a reinstalled host replaces its still-listed member and gets a new ID', async () => {
   const oldId = await world.memberId(second!);
-  const { replaces } = await reinstalled(second!);
+  const { replaces } = await reinstall(second!);
   expect(replaces).toBe(oldId);
   const newMemberId = await world.memberId(second!);
   expect(newMemberId).not.toBe(oldId);
@@ -121,11 +128,11 @@ test('a member removed while its host was down stays out when the host returns',
   await powerOff(third!);
   const removed = await removal(third!);
   expect(removed).toMatchObject({ outcome: 'removed', missed: [{ node: third!.name }] });
-  expect(await told(['apply', '-f', world.cluster.topologyFile], 0)).toMatchObject({ missed: [] });
+  expect(await runJson(['apply', '-f', world.cluster.topologyFile], 0)).toMatchObject({ missed: [] });
   const mark = newestEvent(third!);
   await third!.startAgent();
-  await saysWhy(third!, oldId, mark);
-  await staysOut(third!);
+  await waitForRemovalEvent(third!, oldId, mark);
+  await expectStaysRemoved(third!);
 });
 
 test('apply refuses a compaction mode without a retention before any agent sees it', async () => {
@@ -133,30 +140,31 @@ test('apply refuses a compaction mode without a retention before any agent sees 
   const { stdout } = await cluster.must(['topology']);
   cluster.writeTopology(stdout.replace('etcd: {', 'etcd: { autoCompactionMode: revision,'));
   const outcome = await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes']);
-  expectEnd(outcome, 2);
+  expectExit(outcome, 2);
   expect(outcome.stderr).toContain('autoCompactionMode and autoCompactionRetention');
 });
 
 type Document = Readonly<Record<string, unknown>>;
 
 /** Runs a command, checks its exit code and returns its JSON output. */
-async function told(args: readonly string[], code: number): Promise<Document> {
-  const outcome = await world.orTold(world.cluster.coordinator([...args, '-o', 'json']));
-  expect(outcome.code, `coordinator ${args.join(' ')} ${describeOutcome(outcome)}\n${world.told()}`).toBe(
-    code,
-  );
+async function runJson(args: readonly string[], code: number): Promise<Document> {
+  const outcome = await world.withEventsOnFailure(world.cluster.coordinator([...args, '-o', 'json']));
+  expect(
+    outcome.code,
+    `coordinator ${args.join(' ')} ${describeOutcome(outcome)}\n${world.recentEvents()}`,
+  ).toBe(code);
   return JSON.parse(outcome.stdout) as Document;
 }
 
 function removal(node: TestNode): Promise<Document> {
-  return told(['member', 'remove', node.name, '--yes'], 0);
+  return runJson(['member', 'remove', node.name, '--yes'], 0);
 }
 
 /**
  * Captures everything these commands can change: the record, the member list, and each agent's spec, repairs and
  * quarantines.
  */
-async function everything() {
+async function observeState() {
   return {
     record: world.cluster.record(),
     members: (await waitFor('a list of members', () => world.list())).map(({ id, role, peerURLs }) => ({
@@ -173,7 +181,7 @@ async function everything() {
   };
 }
 
-function idOf({ members }: Awaited<ReturnType<typeof everything>>, node: TestNode): string {
+function idOf({ members }: Awaited<ReturnType<typeof observeState>>, node: TestNode): string {
   return members.find(({ peerURLs }) => peerURLs.includes(node.peerURL))!.id;
 }
 
@@ -190,9 +198,9 @@ async function whileWriting(prefix: string, act: () => Promise<void>): Promise<W
   return writer.stop();
 }
 
-async function saysWhy(node: TestNode, formerId: string, after: number): Promise<void> {
-  const why = `waiting rejoinRemoved member ${formerId} was removed intentionally`;
-  await world.orTold(
+async function waitForRemovalEvent(node: TestNode, previousId: string, after: number): Promise<void> {
+  const why = `waiting rejoinRemoved member ${previousId} was removed intentionally`;
+  await world.withEventsOnFailure(
     waitFor('the event that reports the removal', () =>
       eventLines(node, after).some((line) => line.startsWith(why)),
     ),
@@ -202,7 +210,7 @@ async function saysWhy(node: TestNode, formerId: string, after: number): Promise
 /**
  * Checks that, after every policy delay, the node has no etcd, member entry or repair, and still has its previous data.
  */
-async function staysOut(node: TestNode): Promise<void> {
+async function expectStaysRemoved(node: TestNode): Promise<void> {
   const aside = quarantinesOn(node);
   const mark = newestEvent(node);
   await sleep(quietMs);
@@ -215,17 +223,17 @@ async function staysOut(node: TestNode): Promise<void> {
 }
 
 /** Erases the host and re-enrols it as the same node with a new token. Returns the output of `token`. */
-async function reinstalled(node: TestNode): Promise<Document> {
+async function reinstall(node: TestNode): Promise<Document> {
   let printed: Document = {};
   await world.round(async () => {
     await powerOff(node);
     for (const path of [node.stateDir, node.runDir, node.dataDir, node.confDir])
       rmSync(path, { recursive: true, force: true });
-    printed = await told(['token', node.name, '--replace'], 0);
+    printed = await runJson(['token', node.name, '--replace'], 0);
     const enrol = ['enrol', '--token-file', '-'];
-    expectEnd(await node.agentCommand(enrol, { stdin: `${printed.token}\n` }), 0);
+    expectExit(await node.agentCommand(enrol, { stdin: `${printed.token}\n` }), 0);
     await node.startAgent();
-    expectEnd(await world.cluster.bootstrap(), 0);
+    expectExit(await world.cluster.bootstrap(), 0);
   });
   // The replacement must be cleared, so that it does not also apply to a later loss of the host.
   expect(world.cluster.record()).toMatchObject({ unwanted: [], replaces: [] });

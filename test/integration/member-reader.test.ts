@@ -2,19 +2,19 @@
 import { connectAdmin, connectReader, type EtcdAdmin } from '@etcd-agent/etcd';
 import { openGrpc, openReconnectingGrpc } from '@etcd-agent/platform';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { BareEtcd, barePapers, etcdVersions, waitFor, workspace } from '../support/index.js';
+import { BareEtcd, bareTlsFiles, etcdVersions, waitFor, workspace } from '../support/index.js';
 
 test.each(etcdVersions)(
   'the gRPC reader returns the same results as the etcd3 client for etcd %s',
   async (version) => {
     const dir = workspace('reader');
-    const papers = await barePapers(`${dir}/papers`);
-    const etcd = await BareEtcd.create('zürich', dir, version, papers);
+    const tlsFiles = await bareTlsFiles(`${dir}/papers`);
+    const etcd = await BareEtcd.create('zürich', dir, version, tlsFiles);
     etcd.start([{ name: etcd.name, peerURLs: [etcd.peerURL] }], 'new');
     const { admin } = etcd;
     await waitFor('the cluster version', () => /initial cluster version/.test(etcd.log), 60_000);
     await admin.put('greeting', 'hello');
-    const reader = connectReader({ endpoint: etcd.clientURL, ...papers, deadlineMs: 20_000 }, openGrpc);
+    const reader = connectReader({ endpoint: etcd.clientURL, ...tlsFiles, deadlineMs: 20_000 }, openGrpc);
     onTestFinished(() => {
       admin.close();
       reader.close();
@@ -38,7 +38,7 @@ test.each(etcdVersions)(
     );
 
     const agent = connectAdmin(
-      { endpoint: etcd.clientURL, ...papers, deadlineMs: 20_000 },
+      { endpoint: etcd.clientURL, ...tlsFiles, deadlineMs: 20_000 },
       openReconnectingGrpc,
     );
     onTestFinished(() => agent.close());

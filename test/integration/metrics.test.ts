@@ -8,15 +8,15 @@ import { readCertificate } from '@etcd-agent/pki';
 import { linkPaths, subprotocols } from '@etcd-agent/protocol';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import {
+  agentTlsIdentity,
+  coordinatorTlsIdentity,
   dialRaw,
-  expectEnd,
-  papersOfAgent,
-  papersOfCoordinator,
+  expectExit,
   runProgram,
+  selfSignedIdentity,
   type TestCluster,
   type TestNode,
   testCluster,
-  throwAwayPapers,
   waitFor,
 } from '../support/index.js';
 import { hasRelease, releasedPrograms } from '../support/releases.js';
@@ -25,13 +25,13 @@ type MonitorCredentials = Awaited<ReturnType<typeof issue>>;
 
 let cluster: TestCluster;
 let monitor: MonitorCredentials;
-const patienceMs = 90_000;
+const waitMs = 90_000;
 
 beforeAll(async () => {
   cluster = await testCluster({ healing: '{ watch: 1s, hold: 1s }' });
   cluster.writeTopology(`${readFileSync(cluster.topologyFile, 'utf8')}snapshots: { every: 1h }\n`);
   await cluster.prepare();
-  expectEnd(await cluster.bootstrap(), 0);
+  expectExit(await cluster.bootstrap(), 0);
   monitor = await issue('prometheus');
   return () => cluster.close();
 });
@@ -80,10 +80,10 @@ async function expectMetrics(node: TestNode, expected: Record<string, unknown>):
     const samples = (await scrape(node, monitor)).text.matchAll(/^etcd_agent_(\S+) (\S+)$/gm);
     return Object.fromEntries([...samples].map(([, name, value]) => [name, Number(value)]));
   };
-  await expect.poll(read, { timeout: patienceMs, interval: 200 }).toMatchObject(expected);
+  await expect.poll(read, { timeout: waitMs, interval: 200 }).toMatchObject(expected);
 }
 
-function keptConnection(): Agent {
+function keepAliveAgent(): Agent {
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });
   onTestFinished(() => agent.destroy());
   return agent;
@@ -131,7 +131,7 @@ test('a monitor certificate grants no other access, and no other certificate can
   const authority = readFileSync(join(node.confDir, 'etcd-root-ca.pem'), 'utf8');
   expect((await scrape(node, { ...monitor, authority }, `${node.clientURL}/version`)).status).toBe(0);
 
-  const others = [{}, await throwAwayPapers(), papersOfAgent(other), papersOfCoordinator(cluster)];
+  const others = [{}, await selfSignedIdentity(), agentTlsIdentity(other), coordinatorTlsIdentity(cluster)];
   for (const path of ['/metrics', '/metrics/etcd']) {
     const answers = await Promise.all(others.map((client) => scrape(node, client, path)));
     expect(answers.map(({ status }) => status)).toEqual([401, 401, 403, 403]);
@@ -140,16 +140,16 @@ test('a monitor certificate grants no other access, and no other certificate can
 
 test('a revocation applies to open connections, and to an agent that was down', async () => {
   const [node, , down] = cluster.nodes as [TestNode, TestNode, TestNode];
-  const [leaked, connection] = [await issue('leaked'), keptConnection()];
+  const [leaked, connection] = [await issue('leaked'), keepAliveAgent()];
   expect((await scrape(node, leaked, '/metrics', connection)).status).toBe(200);
-  await down.endAgent();
-  expectEnd(await cluster.coordinator(['certs', 'revoke', 'monitor/leaked', '--yes']), 3);
+  await down.terminateAgent();
+  expectExit(await cluster.coordinator(['certs', 'revoke', 'monitor/leaked', '--yes']), 3);
   expect(await scrape(node, leaked, '/metrics/etcd', connection)).toMatchObject({
     status: 403,
     isReused: true,
   });
   await down.startAgent();
-  await expect.poll(() => statuses(leaked), { timeout: patienceMs }).toEqual([403, 403, 403]);
+  await expect.poll(() => statuses(leaked), { timeout: waitMs }).toEqual([403, 403, 403]);
   expect(await statuses(monitor)).toEqual([200, 200, 200]);
   expect((await json('certs', 'list')).certificates).toMatchObject([
     { name: 'monitor/prometheus', standing: 'good' },
@@ -164,7 +164,7 @@ test('a planned change is reported only while its command runs', async () => {
   const [node] = cluster.nodes as [TestNode];
   const running = cluster.startCoordinator(['restart', 'etcd1', '--yes']);
   await expectMetrics(node, { planned_change_in_progress: 1 });
-  expectEnd(await running.ended, 0);
+  expectExit(await running.ended, 0);
   expect((await scrape(node, monitor)).text).toMatch(/^etcd_agent_planned_change_in_progress 0$/m);
 });
 
@@ -211,7 +211,7 @@ test.runIf(hasRelease('9bfa68d'))('an older or unconfigured agent serves no metr
   cpSync(join(cluster.node('etcd0').stateDir, 'identity.json'), join(spare.stateDir, 'identity.json'));
   await spare.startAgent();
   expect((await scrape(spare, monitor)).status).toBe(503);
-  await spare.endAgent();
+  await spare.terminateAgent();
   spare.agentProgram = (await releasedPrograms('9bfa68d')).agent;
   await spare.startAgent();
   expect((await scrape(spare, monitor)).status).toBe(426);
@@ -228,8 +228,8 @@ test.runIf(hasRelease('9bfa68d'))(
     const current = node.agentProgram;
     node.agentProgram = release.agent;
     await other.prepare();
-    expectEnd(await runProgram(release.coordinator, ['--state', other.stateDir, 'bootstrap', '--yes']), 0);
-    await node.endAgent();
+    expectExit(await runProgram(release.coordinator, ['--state', other.stateDir, 'bootstrap', '--yes']), 0);
+    await node.terminateAgent();
     // That release started etcd without revocation lists if it had no CA key to sign them.
     await node.killEtcd();
     for (const dir of [node.stateDir, node.confDir])
@@ -237,19 +237,14 @@ test.runIf(hasRelease('9bfa68d'))(
         if (name.endsWith('.crl')) rmSync(join(dir, name));
     node.agentProgram = current;
     await node.startAgent();
-    await waitFor(
-      'etcd to start',
-      async () => (await other.coordinator(['health'])).code === 0,
-      patienceMs,
-      500,
-    );
+    await waitFor('etcd to start', async () => (await other.coordinator(['health'])).code === 0, waitMs, 500);
 
     const issued = await issue('prometheus', other);
-    expectEnd(issued.exported, 0, 'certs renew --due');
+    expectExit(issued.exported, 0, 'certs renew --due');
     expect((await scrape(node, issued)).status).toBe(0);
     await other.must(['certs', 'renew', '--due']);
     expect((await scrape(node, issued)).status).toBe(200);
-    expectEnd(await other.coordinator(['certs', 'revoke', issued.serial, '--yes']), 0, 'restart --pending');
+    expectExit(await other.coordinator(['certs', 'revoke', issued.serial, '--yes']), 0, 'restart --pending');
     expect((await scrape(node, issued)).status).toBe(403);
   },
 );
@@ -258,13 +253,13 @@ test('a revocation survives the reinstallation of a host', async () => {
   const node = cluster.node('etcd2');
   const leaked = await issue('leaked');
   await cluster.must(['certs', 'revoke', leaked.serial, '--yes']);
-  await node.endAgent();
+  await node.terminateAgent();
   await node.killEtcd();
   for (const dir of [node.stateDir, node.dataDir, node.confDir, node.runDir])
     rmSync(dir, { recursive: true, force: true });
-  await node.keepJoinToken((await cluster.must(['token', node.name, '--replace'])).stdout.trim());
+  await node.installJoinToken((await cluster.must(['token', node.name, '--replace'])).stdout.trim());
   await node.startAgent();
-  expectEnd(await cluster.bootstrap(), 0);
+  expectExit(await cluster.bootstrap(), 0);
   expect([await statuses(leaked), await statuses(monitor)]).toEqual([
     [403, 403, 403],
     [200, 200, 200],
@@ -274,12 +269,12 @@ test('a revocation survives the reinstallation of a host', async () => {
 
 for (const authorities of [[], ['agent']])
   test(`both certificates work until --finish (CAs: ${authorities[0] ?? 'all'})`, async () => {
-    expectEnd(
+    expectExit(
       await cluster.coordinator(['certs', 'rotate-ca', ...authorities, '--yes']),
       0,
       'monitor/prometheus',
     );
-    expectEnd(
+    expectExit(
       await cluster.coordinator(['certs', 'rotate-ca', '--finish', '--yes']),
       6,
       'monitor/prometheus',
@@ -297,9 +292,9 @@ for (const authorities of [[], ['agent']])
 
 test('rotating a stolen agent CA invalidates its monitor certificates, even on open connections', async () => {
   const [node] = cluster.nodes as [TestNode];
-  const [previous, connection] = [monitor, keptConnection()];
+  const [previous, connection] = [monitor, keepAliveAgent()];
   expect((await scrape(node, previous, '/metrics', connection)).status).toBe(200);
-  expectEnd(
+  expectExit(
     await cluster.coordinator(['certs', 'rotate-ca', 'agent', '--stolen', '--yes']),
     0,
     'EtcdClusterUnreachable',
@@ -326,6 +321,6 @@ test('the agents can be scraped at new addresses without new certificates', asyn
   let at = 0;
   cluster.writeTopology(before.replaceAll('address: 127.0.0.1,', () => `address: 127.0.0.${31 + at++},`));
   const apply = ['apply', '-f', cluster.topologyFile, '--yes', '--confirm', 'test'];
-  expectEnd(await cluster.coordinator(apply), 0, 'monitoring export');
+  expectExit(await cluster.coordinator(apply), 0, 'monitoring export');
   expect(await statuses(monitor)).toEqual([200, 200, 200]);
 });

@@ -4,9 +4,9 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
-  expectEnd,
+  etcdctlTimeouts,
+  expectExit,
   killAndWait,
-  patientEtcdctl,
   runProgram,
   type TestCluster,
   testCluster,
@@ -29,7 +29,7 @@ const migrate = (...args: string[]) => ['migrate', '--settle', '1s', '-o', 'json
 function application(...args: string[]) {
   const options = ['--endpoints', target.nodes[0]!.clientURL, ...source.tlsOptions];
   return runProgram(target.binaries.etcdctl, [...options, ...args], {
-    env: { ETCDCTL_API: '3', ...patientEtcdctl },
+    env: { ETCDCTL_API: '3', ...etcdctlTimeouts },
   });
 }
 
@@ -57,7 +57,7 @@ else
       const etcdCa = `{ cert: ${source.dir}/etcd-root-ca.pem, key: ${source.dir}/etcd-root-ca-key.pem }`;
       target = await testCluster({ nodes, pki: `{ key: { algo: ecdsa, size: 256 }, etcdCa: ${etcdCa} }` });
       await target.prepare();
-      expectEnd(await target.bootstrap(), 0);
+      expectExit(await target.bootstrap(), 0);
       await Promise.all(Array.from({ length: 100 }, (_, at) => source.put(`/app/${at}`, `value ${at}`)));
       await source.put(Uint8Array.of(0xff, 0, 0xfe), Uint8Array.of(0, 0x80, 0xff));
       await source.put(Uint8Array.of(0), '');
@@ -70,9 +70,12 @@ else
 
     test('the target itself and a source with a running writer are refused', async () => {
       const before = target.record();
-      expectEnd(await target.coordinator(migrate(...confirmed), { env: await target.etcdctlVariables() }), 6);
+      expectExit(
+        await target.coordinator(migrate(...confirmed), { env: await target.etcdctlVariables() }),
+        6,
+      );
       const alias = `https://localhost:${target.nodes[0]!.ports.client}`;
-      expectEnd(
+      expectExit(
         await target.coordinator(migrate('--endpoints', alias, ...source.tlsOptions, ...confirmed)),
         6,
       );
@@ -84,7 +87,7 @@ else
         }
       })();
       try {
-        expectEnd(await target.coordinator(migrate(...overTls(), ...confirmed)), 6, '/app/0');
+        expectExit(await target.coordinator(migrate(...overTls(), ...confirmed)), 6, '/app/0');
         const { stdout } = await target.must(migrate(...overHttp(), '--dry-run'));
         expect(JSON.parse(stdout)).toMatchObject({ writers: 'writing', keys: 104, certificates: 'none' });
       } finally {
@@ -118,18 +121,18 @@ else
       expect(await source.contents()).toEqual(expired);
       const read = await application('get', '', '--from-key', '-w', 'json');
       expect(normalized(JSON.parse(read.stdout).kvs)).toEqual(before.kvs);
-      expectEnd(await application('put', '/app/new', 'on the target'), 0);
-      expectEnd(await application('lease', 'keep-alive', '--once', longLease.toString(16)), 0);
+      expectExit(await application('put', '/app/new', 'on the target'), 0);
+      expectExit(await application('lease', 'keep-alive', '--once', longLease.toString(16)), 0);
       expect(readdirSync(target.stateDir).filter((name) => name.includes('migrat'))).toEqual([]);
-      expectEnd(await target.coordinator(migrate(...overTls(), ...confirmed)), 6, '--replace');
+      expectExit(await target.coordinator(migrate(...overTls(), ...confirmed)), 6, '--replace');
     });
 
     test('a write after the snapshot fails the migration, and restore undo rolls it back', async () => {
       const args = migrate(...overTls(), '--replace', ...confirmed);
       await killDuringRestore(args);
       await source.put('/app/late', 'after the snapshot');
-      expectEnd(await target.coordinator(['restore', '--resume']), 0, 'migrate');
-      expectEnd(await target.coordinator(args), 1, '/app/late');
+      expectExit(await target.coordinator(['restore', '--resume']), 0, 'migrate');
+      expectExit(await target.coordinator(args), 1, '/app/late');
       await target.must(['restore', 'undo', ...confirmed]);
       expect((await application('get', '/app/new', '--print-value-only')).stdout).toBe('on the target\n');
     });
@@ -147,7 +150,7 @@ else
       await source.call('auth/user/grant', { user: 'app', role: 'app' });
       await source.call('auth/enable', {});
       const args = migrate(...overHttp(), '--replace', ...confirmed);
-      expectEnd(await target.coordinator(args), 7);
+      expectExit(await target.coordinator(args), 7);
       const file = join(source.dir, 'password');
       writeFileSync(file, `${password}\n`);
       const { stdout, stderr } = await target.must([...args, '--user', 'root', '--password-file', file]);
@@ -160,7 +163,7 @@ else
         application('--user', 'app:app-secret', 'get', key, '--print-value-only');
       expect((await asApp('/app/1')).stdout).toBe('value 1\n');
       expect((await asApp('/app/2')).code).not.toBe(0);
-      expectEnd(await target.etcdctl(['put', '/operator', 'still root']), 0);
+      expectExit(await target.etcdctl(['put', '/operator', 'still root']), 0);
       await target.must(['status']);
     });
 
@@ -176,7 +179,7 @@ else
       const before = target.record();
       for (const member of source.members.slice(1)) member.kill('SIGKILL');
       const login = ['--user', 'root', '--password-file', join(source.dir, 'password')];
-      expectEnd(await target.coordinator(migrate(...overHttp(), ...login, '--replace', ...confirmed)), 6);
+      expectExit(await target.coordinator(migrate(...overHttp(), ...login, '--replace', ...confirmed)), 6);
       expect(target.record()).toEqual(before);
     });
   });

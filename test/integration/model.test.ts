@@ -7,7 +7,7 @@ import { describe, expect, test } from 'vitest';
 import {
   type BareEtcd as Bare,
   BareEtcd,
-  barePapers,
+  bareTlsFiles,
   type EtcdVersion,
   etcdVersions,
   sleep,
@@ -33,7 +33,7 @@ const electionMs = 3_500;
 const removalMs = 2_500;
 
 /** Steps that occur in repairs. `role` is the role with which this etcd version adds members. */
-function chosenSteps(role: 'learner' | 'voter'): Step[] {
+function repairSteps(role: 'learner' | 'voter'): Step[] {
   const through = 'n0';
   return [
     { kind: 'add', through, node: 's0', role },
@@ -137,7 +137,7 @@ describe.concurrent.each(etcdVersions)('etcd %s and its model', (version) => {
   const role = version === '3.3.25' ? 'voter' : 'learner';
 
   test('give the same results for the steps of a repair', async () => {
-    const steps = chosenSteps(role);
+    const steps = repairSteps(role);
     await compare(version, 'chosen', await inModel(version, steps));
   }, 120_000);
 
@@ -162,22 +162,22 @@ async function compare(
   expected: readonly [Step, string][],
 ): Promise<void> {
   const dir = workspace(`model-${name}`);
-  const papers = await barePapers(join(dir, 'papers'));
+  const tlsFiles = await bareTlsFiles(join(dir, 'tls'));
   const etcds = new Map<string, Bare>();
   for (const node of [...first, ...spares])
-    etcds.set(node, await BareEtcd.create(node, dir, version, papers));
+    etcds.set(node, await BareEtcd.create(node, dir, version, tlsFiles));
   const runner = new StepRunner(real(etcds));
   try {
     await runner.bootstrap(first);
-    const story: string[] = [];
+    const transcript: string[] = [];
     for (const [step, inTheModel] of expected) {
       const shown = await runner.run(step);
-      story.push(
+      transcript.push(
         `${describeStep(step)}: ${shown}${shown === inTheModel ? '' : `, in the model: ${inTheModel}`}`,
       );
     }
-    const differences = story.filter((line) => line.includes(', in the model: '));
-    expect(differences, `etcd ${version}, ${name}:\n${story.join('\n')}`).toEqual([]);
+    const differences = transcript.filter((line) => line.includes(', in the model: '));
+    expect(differences, `etcd ${version}, ${name}:\n${transcript.join('\n')}`).toEqual([]);
   } finally {
     for (const etcd of etcds.values()) {
       etcd.admin.close();

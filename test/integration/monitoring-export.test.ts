@@ -12,7 +12,7 @@ import {
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { pasteNext } from '../support/advice.js';
-import { expectEnd, fingerprint, type TestCluster, testCluster, workspace } from '../support/index.js';
+import { expectExit, fingerprint, type TestCluster, testCluster, workspace } from '../support/index.js';
 
 let cluster: TestCluster;
 let home: string;
@@ -23,8 +23,8 @@ beforeAll(async () => {
   dir = join(home, 'prod');
   cluster = await testCluster({ nodes: 3 });
   await cluster.prepare();
-  expectEnd(await cluster.coordinator(['monitoring', 'export', dir]), 1);
-  expectEnd(await cluster.bootstrap(), 0);
+  expectExit(await cluster.coordinator(['monitoring', 'export', dir]), 1);
+  expectExit(await cluster.bootstrap(), 0);
   return () => cluster.close();
 });
 
@@ -40,12 +40,12 @@ test('a mistyped directory or option changes nothing, and the advice works', asy
     [join(other, 'prometheus.yml')],
     [dir, '--path', 'etc'],
   ])
-    expectEnd(await attempt(...args), 2);
+    expectExit(await attempt(...args), 2);
   const refused = await attempt(other);
-  expectEnd(refused, 6);
+  expectExit(refused, 6);
   expect(fingerprint(home)).toEqual(before);
   expect((await cluster.must(['certs', 'list'])).stdout).not.toContain('monitor/');
-  expectEnd(await pasteNext(refused, '--name', 'advised'), 0);
+  expectExit(await pasteNext(refused, '--name', 'advised'), 0);
   expect(read('prometheus.yml', other)).toBe('mine');
 });
 

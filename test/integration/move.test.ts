@@ -5,7 +5,7 @@ import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
 import { beforeAll, expect, test } from 'vitest';
-import { describeOutcome, expectEnd, rotatingEtcd, type TestNode, waitFor } from '../support/index.js';
+import { describeOutcome, expectExit, rotatingEtcd, type TestNode, waitFor } from '../support/index.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
 let world: HealingWorld;
@@ -16,9 +16,9 @@ beforeAll(async () => {
 });
 
 /** Returns the current topology with new addresses for these nodes. Their members keep serving clients on 127.0.0.1. */
-async function topologyWith(places: ReadonlyMap<TestNode, string>): Promise<string> {
+async function topologyWith(newAddresses: ReadonlyMap<TestNode, string>): Promise<string> {
   const { stdout } = await world.cluster.must(['topology']);
-  return [...places].reduce(
+  return [...newAddresses].reduce(
     (text, [{ name }, place]) =>
       text.replace(
         new RegExp(`(name: ${name},.*? address: )[^,]+,`),
@@ -30,7 +30,7 @@ async function topologyWith(places: ReadonlyMap<TestNode, string>): Promise<stri
 
 /** Simulates a host that has both the old and the new address. */
 async function listenEverywhere(node: TestNode): Promise<void> {
-  await node.endAgent();
+  await node.terminateAgent();
   node.configure({ listen: `"0.0.0.0:${node.ports.agent}"` });
   await node.startAgent();
 }
@@ -72,11 +72,11 @@ test('a new DNS name is added to the certificate without restarting any member',
 
 test('three nodes move to new addresses one at a time, even if apply is killed twice', async () => {
   const { cluster, nodes } = world;
-  const places = new Map(nodes.map((node, at) => [node, `127.0.0.${11 + at}`]));
+  const newAddresses = new Map(nodes.map((node, at) => [node, `127.0.0.${11 + at}`]));
   const copy = join(cluster.dir, 'copy');
   cpSync(cluster.stateDir, copy, { recursive: true });
-  const text = await topologyWith(places);
-  const told = () =>
+  const text = await topologyWith(newAddresses);
+  const storedRecord = () =>
     JSON.parse(readFileSync(join(cluster.stateDir, 'bootstrap.json'), 'utf8')) as { generation: number };
   await world.roundWithoutOutage(async () => {
     for (const node of nodes) await listenEverywhere(node);
@@ -84,39 +84,39 @@ test('three nodes move to new addresses one at a time, even if apply is killed t
     const killed = cluster.startCoordinator(['apply', '-f', cluster.topologyFile, '--yes']);
     await waitFor('the first restart', () => /Restart etcd\d: done/.test(killed.stderr()), 60_000, 5).catch(
       (e) => {
-        throw new Error(killed.stderr() + e.message + world.told());
+        throw new Error(killed.stderr() + e.message + world.recentEvents());
       },
     );
     killed.kill('SIGKILL');
     await killed.ended;
-    const cut = cluster.startCoordinator(['apply', '-f', cluster.topologyFile, '--yes']);
+    const secondRun = cluster.startCoordinator(['apply', '-f', cluster.topologyFile, '--yes']);
     const hasTurn = (node: TestNode) =>
-      cut.stderr().includes(`Restart ${node.name} ...`) &&
-      node.confValue('ETCD_LISTEN_PEER_URLS')!.includes(places.get(node)!);
+      secondRun.stderr().includes(`Restart ${node.name} ...`) &&
+      node.confValue('ETCD_LISTEN_PEER_URLS')!.includes(newAddresses.get(node)!);
     await waitFor("the next member's turn", () => nodes.some(hasTurn), 60_000, 1);
-    cut.kill('SIGKILL');
-    await cut.ended;
+    secondRun.kill('SIGKILL');
+    await secondRun.ended;
     // The agent may have received the restart request already.
     await waitFor('healthy members', async () => (await cluster.coordinator(['health'])).code === 0, 60_000);
     // An unrelated command must not change the specs while a move is in progress.
-    const { generation } = told();
-    expect(told()).toHaveProperty('moving');
+    const { generation } = storedRecord();
+    expect(storedRecord()).toHaveProperty('moving');
     await cluster.must(['restart', 'etcd0', '--yes']);
-    expect(told().generation).toBe(generation);
+    expect(storedRecord().generation).toBe(generation);
     // This copy still has the old addresses, as an operator on another host might.
     const old = await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes'], { stateDir: copy });
     expect(old.code, describeOutcome(old)).toBe(6);
     expect(old.stderr).toContain('state directory is stale');
     const again = await apply(text, '--yes');
     expect(again.code, describeOutcome(again)).toBe(0);
-    for (const [node, address] of places) node.address = address;
+    for (const [node, address] of newAddresses) node.address = address;
   });
   expect((await world.list())?.map(({ peerURLs }) => peerURLs.join()).sort()).toEqual(
     nodes.map(({ peerURL }) => peerURL).sort(),
   );
   expect((await cluster.must(['topology'])).stdout).toBe(text);
-  expect(told()).not.toHaveProperty('moving');
-  expectEnd(await cluster.coordinator(['status']), 0);
+  expect(storedRecord()).not.toHaveProperty('moving');
+  expectExit(await cluster.coordinator(['status']), 0);
   // The members still connect from 127.0.0.1.
-  expectEnd(await cluster.coordinator(['bootstrap', '--dry-run']), 0);
+  expectExit(await cluster.coordinator(['bootstrap', '--dry-run']), 0);
 });

@@ -1,5 +1,5 @@
 /** The bootstrap tests on the newest etcd. */
 import { etcdVersions } from '../support/index.js';
-import { tellMainJob } from '../worlds/loopback/main-job-rows.js';
+import { defineBootstrapTests } from '../worlds/loopback/bootstrap-tests.js';
 
-tellMainJob(etcdVersions.at(-1)!);
+defineBootstrapTests(etcdVersions.at(-1)!);

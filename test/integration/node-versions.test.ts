@@ -3,12 +3,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import {
+  defaultEtcdVersion,
   etcdBinaries,
-  expectEnd,
+  expectExit,
   programs,
   root,
   runProgram,
-  usualVersion,
   workspace,
 } from '../support/index.js';
 import { nodeRelease } from '../support/node-release.js';
@@ -21,10 +21,10 @@ test.each([oldest, '26.15.1'])(
   async (version) => {
     const home = workspace('node');
     // A deprecation warning predicts a failure on a later Node.js, so it also fails the test.
-    const env = { ETCD_BIN: etcdBinaries(usualVersion).etcd, HOME: home, TMPDIR: home };
+    const env = { ETCD_BIN: etcdBinaries(defaultEtcdVersion).etcd, HOME: home, TMPDIR: home };
     const args = ['--throw-deprecation', programs.coordinator, '-o', 'json', 'playground', 'demo'];
     const outcome = await runProgram(await nodeRelease(version), args, { env });
-    expectEnd(outcome, 0, 'is a healthy voter');
+    expectExit(outcome, 0, 'is a healthy voter');
     const { fault, writes } = JSON.parse(outcome.stdout);
     expect(fault.memberAfter).not.toBe(fault.memberBefore);
     expect(writes).toMatchObject({ found: writes.acknowledged, missing: [] });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { connectEtcd, type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
 import type { AgentEvent } from '@etcd-agent/protocol';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { expectEnd, rotatingEtcd, type TestCluster, testCluster, waitFor } from '../support/index.js';
+import { expectExit, rotatingEtcd, type TestCluster, testCluster, waitFor } from '../support/index.js';
 import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
 
 type Node = TestCluster['nodes'][number];
@@ -26,7 +26,7 @@ beforeAll(async () => {
   cluster = await testCluster({ version: rotatingEtcd('3.5.30'), nodes: 3 });
   writeTopology();
   await cluster.prepare();
-  expectEnd(await cluster.bootstrap(), 0);
+  expectExit(await cluster.bootstrap(), 0);
   const credentials = await etcdCredentials(cluster);
   admins = await Promise.all(
     cluster.nodes.map(({ clientURL }) =>
@@ -90,7 +90,7 @@ async function fillMember(admin: EtcdAdmin): Promise<void> {
 }
 
 async function killHost(node: Node): Promise<void> {
-  await node.endAgent();
+  await node.terminateAgent();
   await node.killEtcd();
 }
 
@@ -155,7 +155,7 @@ describe('without maintenance', () => {
     );
     await waitFor('an active alarm', async () => (await admins[0]!.alarms()).length > 0, waitMs);
     const refused = await cluster.coordinator(['alarm', 'disarm', 'NOSPACE']);
-    expectEnd(refused, 6);
+    expectExit(refused, 6);
     expect(printedCommands(refused)).toEqual([['defrag', dead.name]]);
     const [disarm] = printedCommands(await cluster.must(['defrag', dead.name]));
     await cluster.must(disarm!);
@@ -163,7 +163,7 @@ describe('without maintenance', () => {
   });
 
   test('with an agent stopped, the printed commands restore writes', async () => {
-    await cluster.nodes[1]!.endAgent();
+    await cluster.nodes[1]!.terminateAgent();
     await fill();
     await followStatus();
     await expectRecovered(admins);
@@ -246,24 +246,24 @@ test('if live keys fill the quota after an interrupted apply, quota set works wi
   await interruptApply();
   await fill((count) => `/live/${count}`);
 
-  await missing.endAgent();
-  expectEnd(await setQuota('32MiB'), 3, `on ${missing.name}: systemctl restart etcd-agent`);
+  await missing.terminateAgent();
+  expectExit(await setQuota('32MiB'), 3, `on ${missing.name}: systemctl restart etcd-agent`);
 
   await missing.killEtcd();
   await untilHealthy(admins[0]!);
   const raised = await setQuota('64MiB');
-  expectEnd(raised, 0, `${missing.name} was not restarted`);
+  expectExit(raised, 0, `${missing.name} was not restarted`);
   await cluster.must(printedCommands(raised)[0]!);
   await waitFor('a write', async () => (await put('/live/more', large)) === 'written', waitMs, 500);
 
   await missing.startAgent();
   await untilHealthy(admins[2]!);
   const status = await cluster.coordinator(['status']);
-  expectEnd(status, 3);
+  expectExit(status, 3);
   expect(status.stdout).toContain(`${missing.name}: still uses the previous, smaller quota`);
   expect(printedCommands(status)[0]).toEqual(['quota', 'set', String(64 * 1024 ** 2)]);
   const finished = await setQuota('64MiB');
-  expectEnd(finished, 0);
+  expectExit(finished, 0);
   expect(JSON.parse(finished.stdout).restarted).toEqual([missing.name]);
   await cluster.must(['alarm', 'disarm', 'NOSPACE']);
   await expectRecovered(admins);

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { pasteNext } from '../support/advice.js';
 import {
-  expectEnd,
-  expectWhole,
+  expectBootstrapped,
+  expectExit,
   freePorts,
   programs,
   runProgram,
@@ -31,8 +31,8 @@ function withAgentsOf(commit: string, tests: () => void): void {
       cluster = await testCluster({ version: '3.5.30', healing: '{ watch: 1s, hold: 1s }' });
       for (const node of cluster.nodes.slice(0, 2)) node.agentProgram = release.agent;
       await cluster.prepare();
-      await expectWhole(cluster, await cluster.bootstrap());
-      expectEnd(await cluster.etcdctl(['put', 'key', 'value']), 0);
+      await expectBootstrapped(cluster, await cluster.bootstrap());
+      expectExit(await cluster.etcdctl(['put', 'key', 'value']), 0);
       return () => cluster.close();
     });
     tests();
@@ -50,12 +50,12 @@ withAgentsOf('15b0a96f', () => {
   test('`emergencyRetention: auto` is refused before anything changes', async () => {
     const before = [cluster.record(), storedTopology()];
     const outcome = await apply((text) => `${text}maintenance: { emergencyRetention: auto }\n`);
-    expectEnd(outcome, 6, 'requires a newer etcd-agent on etcd0, etcd1');
+    expectExit(outcome, 6, 'requires a newer etcd-agent on etcd0, etcd1');
     expect([cluster.record(), storedTopology()]).toEqual(before);
   });
 
   test('defrag works offline on the current agent, and online with a warning on the older ones', async () => {
-    for (let key = 0; key < 17; key++) expectEnd(await put(`/live/${key}`), 0);
+    for (let key = 0; key < 17; key++) expectExit(await put(`/live/${key}`), 0);
     const { stdout, stderr } = await cluster.must(['-o', 'json', 'defrag']);
     const methods = JSON.parse(stdout).members.map(
       ({ node, method }: Record<string, string>) => `${node} ${method}`,
@@ -66,7 +66,7 @@ withAgentsOf('15b0a96f', () => {
 
   test('older and current agents clear a NOSPACE alarm together', async () => {
     const withQuota = (text: string) => text.replace('etcd: {', 'etcd: { quotaBackendBytes: 48MiB,');
-    expectEnd(await apply((text) => `${withQuota(text)}maintenance: { emergencyRetention: 1 }\n`), 0);
+    expectExit(await apply((text) => `${withQuota(text)}maintenance: { emergencyRetention: 1 }\n`), 0);
     await cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'test']);
     const isFull = async () => (await put('/live/0')).stderr.includes('space exceeded');
     await waitFor('NOSPACE', isFull, 120_000);
@@ -87,7 +87,7 @@ withAgentsOf('9bfa68d', () => {
 
   test('a settings change proceeds, with a warning that it is not rehearsed', async () => {
     const pids = cluster.etcdPids();
-    expectEnd(await apply(withSetting), 0, /not tested in advance/);
+    expectExit(await apply(withSetting), 0, /not tested in advance/);
     for (const node of cluster.nodes) expect(node.confValue('ETCD_SNAPSHOT_COUNT')).toBe('5000');
     expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
   });
@@ -96,20 +96,20 @@ withAgentsOf('9bfa68d', () => {
     const before = [cluster.record(), storedTopology()];
     const withSuites = (text: string) =>
       text.replace('etcd: {', 'etcd: { options: { cipher-suites: TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256 },');
-    expectEnd(await apply(withSuites, '--no-restart'), 6, 'requires a newer etcd-agent on etcd0, etcd1');
+    expectExit(await apply(withSuites, '--no-restart'), 6, 'requires a newer etcd-agent on etcd0, etcd1');
     expect([cluster.record(), storedTopology()]).toEqual(before);
   });
 
   test('monitoring export is refused before it creates its directory', async () => {
     const dir = join(cluster.stateDir, '..', 'monitoring');
-    expectEnd(await cluster.coordinator(['monitoring', 'export', dir]), 6, 'etcd0, etcd1');
+    expectExit(await cluster.coordinator(['monitoring', 'export', dir]), 6, 'etcd0, etcd1');
     expect(existsSync(dir)).toBe(false);
   });
 
   test('ports change on an older and on a current agent', async () => {
     const moved = [cluster.node('etcd0'), cluster.node('etcd2')];
     const { edit, ports } = await otherPorts(moved);
-    expectEnd(await apply(edit), 0);
+    expectExit(await apply(edit), 0);
     for (const [at, node] of moved.entries()) Object.assign(node.ports, ports[at]);
     expect((await status()).members).toMatchObject(
       cluster.nodes.map(({ peerURL, clientURL }) => ({
@@ -143,10 +143,10 @@ withAgentsOf('9bfa68d', () => {
   });
 
   test('certificates are renewed, and the CAs are rotated', async () => {
-    expectEnd(await cluster.coordinator(['certs', 'renew']), 0, /not tested with etcd/);
+    expectExit(await cluster.coordinator(['certs', 'renew']), 0, /not tested with etcd/);
     await cluster.must(['certs', 'rotate-ca', '--yes'], { timeoutMs: 150_000 });
     await cluster.must(['certs', 'rotate-ca', '--finish', '--yes']);
-    for (const node of cluster.nodes) expectEnd(await cluster.etcdctl(['get', 'key'], [node]), 0);
+    for (const node of cluster.nodes) expectExit(await cluster.etcdctl(['get', 'key'], [node]), 0);
   });
 
   test('the older coordinator still reads the state and the current agent', expectOlderCoordinatorReads);
@@ -159,8 +159,8 @@ withAgentsOf('27d9949', () => {
     const { edit } = await otherPorts(cluster.nodes);
     const refusal = ['requires a newer etcd-agent on etcd0, etcd1', 'nothing was changed'];
     for (const more of [['--dry-run'], []]) {
-      expectEnd(await apply(edit, ...more), 6, ...refusal);
-      expectEnd(await cluster.coordinator(['upgrade', '--yes', ...more]), 6, ...refusal);
+      expectExit(await apply(edit, ...more), 6, ...refusal);
+      expectExit(await cluster.coordinator(['upgrade', '--yes', ...more]), 6, ...refusal);
     }
     expect(snapshot()).toEqual(before);
   });
@@ -168,9 +168,9 @@ withAgentsOf('27d9949', () => {
   test('restart --pending restarts the members whose agent cannot report a pending restart', async () => {
     const pids = cluster.etcdPids();
     const applied = await apply(withSetting, '--no-restart');
-    expectEnd(applied, 0, 'restart --pending');
+    expectExit(applied, 0, 'restart --pending');
     expect(restartedSince(pids)).toEqual([]);
-    expectEnd(await pasteNext(applied, '--yes'), 0);
+    expectExit(await pasteNext(applied, '--yes'), 0);
     expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
     expect((await cluster.must(['status'])).stderr).not.toContain('next:');
   });
@@ -180,7 +180,7 @@ async function expectOlderCoordinatorReads(): Promise<void> {
   const older = (...args: string[]) =>
     runProgram(release.coordinator, ['--state', cluster.stateDir, ...args]);
   await waitFor('a healthy cluster', async () => (await older('status')).code === 0, 60_000, 500);
-  for (const args of [['heal', 'status'], ['events']]) expectEnd(await older(...args), 0);
+  for (const args of [['heal', 'status'], ['events']]) expectExit(await older(...args), 0);
 }
 
 function storedTopology(): string {

@@ -8,7 +8,7 @@ import { beforeAll, expect, type TestContext, test } from 'vitest';
 import {
   clusterOf,
   describeOutcome,
-  expectEnd,
+  expectExit,
   rotatingEtcd,
   runProgram,
   type TestCluster,
@@ -38,7 +38,7 @@ beforeAll(async () => {
   const [root, issuing, later] = await Promise.all(
     ['Company Root', 'Company Servers', 'Company Servers 2'].map(authority),
   );
-  const [between, next] = await Promise.all(
+  const [issuingCertificate, next] = await Promise.all(
     [issuing!, later!].map(({ certificate }) => crossCertify(root!, certificate, new Date())),
   );
   const file = (name: string, text: string, mode = 0o600) => {
@@ -48,11 +48,11 @@ beforeAll(async () => {
   company = {
     dir,
     root: root!.certificate,
-    chain: file('chain.pem', between! + root!.certificate),
+    chain: file('chain.pem', issuingCertificate! + root!.certificate),
     key: file('issuing-key.pem', issuing!.key),
     sign: '',
   };
-  file('issuing.pem', between!);
+  file('issuing.pem', issuingCertificate!);
   file('chain-2.pem', next! + root!.certificate);
   file('issuing-2-key.pem', later!.key);
   file(
@@ -81,7 +81,7 @@ const cluster = (context: TestContext, how: string, more = '') =>
   clusterOf(context, { version: rotatingEtcd('3.5.30'), pki: pki(how, more) });
 
 /** Connects as a client that trusts only the company root, like the company's other applications. */
-async function isTaken({ nodes, binaries, stateDir }: TestCluster, files: string): Promise<boolean> {
+async function isAccepted({ nodes, binaries, stateDir }: TestCluster, files: string): Promise<boolean> {
   const root = join(company.dir, 'root.pem');
   writeFileSync(root, company.root);
   const env = {
@@ -104,28 +104,28 @@ const serverOf = ({ nodes }: TestCluster) => readFileSync(join(nodes[0]!.confDir
 test('an intermediate CA issues the certificates, and clients that trust the root connect until revoked', async (context) => {
   const made = await cluster(context, `key: ${company.key}`);
   await made.prepare();
-  expectEnd(await made.bootstrap(), 0);
+  expectExit(await made.bootstrap(), 0);
   expect(readCertificate(serverOf(made)).issuerCN).toBe('Company Servers');
   const app = await client(made, 'app');
-  expect(await isTaken(made, app)).toBe(true);
+  expect(await isAccepted(made, app)).toBe(true);
   // Switching to another intermediate under the same root needs no restart.
   const pids = made.etcdPids();
   const { stdout } = await made.must(['topology']);
   made.writeTopology(stdout.replace('chain.pem', 'chain-2.pem').replace('issuing-key', 'issuing-2-key'));
-  expectEnd(await made.coordinator(['apply', '-f', made.topologyFile]), 0);
-  expectEnd(await made.coordinator(['certs', 'renew', '--due']), 0);
+  expectExit(await made.coordinator(['apply', '-f', made.topologyFile]), 0);
+  expectExit(await made.coordinator(['certs', 'renew', '--due']), 0);
   expect(readCertificate(serverOf(made)).issuerCN).toBe('Company Servers 2');
-  expect(await isTaken(made, app)).toBe(true);
+  expect(await isAccepted(made, app)).toBe(true);
   expect(made.etcdPids()).toEqual(pids);
   expect((await made.must(['certs', 'renew', '--due'])).stdout).toContain('no certificate was renewed');
-  expectEnd(await made.coordinator(['certs', 'revoke', 'app', '--yes']), 0);
-  expect(await isTaken(made, app)).toBe(false);
-  expectEnd(await made.coordinator(['status']), 0);
+  expectExit(await made.coordinator(['certs', 'revoke', 'app', '--yes']), 0);
+  expect(await isAccepted(made, app)).toBe(false);
+  expectExit(await made.coordinator(['status']), 0);
   // The separate peer CA can be rotated, but the company's CA cannot.
   const refused = await made.coordinator(['certs', 'rotate-ca', 'etcd', '--yes']);
   expect(refused.code, describeOutcome(refused)).toBe(6);
   const rotated = await made.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 120_000 });
-  expectEnd(rotated, 0);
+  expectExit(rotated, 0);
   expect(rotated.stdout).toContain('rotated the CAs: peer, agent');
 });
 
@@ -148,18 +148,18 @@ test('a signer program signs every certificate, and invalid output from it is re
     expect(outcome.stderr).toContain(why);
   }
   write(good);
-  expectEnd(await made.bootstrap(), 0);
-  expect(await isTaken(made, await client(made, 'app'))).toBe(true);
+  expectExit(await made.bootstrap(), 0);
+  expect(await isAccepted(made, await client(made, 'app'))).toBe(true);
   const before = serverOf(made);
-  expectEnd(await made.coordinator(['certs', 'renew']), 0);
+  expectExit(await made.coordinator(['certs', 'renew']), 0);
   expect(serverOf(made)).not.toBe(before);
-  expectEnd(await made.coordinator(['status']), 0);
+  expectExit(await made.coordinator(['status']), 0);
   // Switch to another signer. The members still trust the same root.
   const { stdout } = await made.must(['topology']);
   made.writeTopology(stdout.replace(signer, company.sign));
-  expectEnd(await made.coordinator(['apply', '-f', made.topologyFile]), 0);
+  expectExit(await made.coordinator(['apply', '-f', made.topologyFile]), 0);
   writeFileSync(signer, '#!/bin/sh\nexit 1\n');
-  expectEnd(await made.coordinator(['certs', 'renew']), 0);
+  expectExit(await made.coordinator(['certs', 'renew']), 0);
   const signed = new Set(readFileSync(join(company.dir, 'signed'), 'utf8').split('\n'));
   for (const name of ['operator', 'etcd0-server', 'etcd0-agent', 'client-app'])
     expect(signed).toContain(name);
@@ -180,33 +180,33 @@ test('bootstrap writes CSRs to a directory and resumes after they are manually s
     }
   };
   await signAll();
-  expectEnd(await made.bootstrap(), 0);
+  expectExit(await made.bootstrap(), 0);
   const app = join(made.dir, 'app');
   expect((await made.coordinator(['certs', 'client', 'app', '--out', app])).code).toBe(6);
   await signAll();
-  expectEnd(await made.coordinator(['certs', 'client', 'app', '--out', app]), 0);
-  expect(await isTaken(made, app)).toBe(true);
+  expectExit(await made.coordinator(['certs', 'client', 'app', '--out', app]), 0);
+  expect(await isAccepted(made, app)).toBe(true);
   // A new DNS name requires a new CSR for the same key.
   const { stdout } = await made.must(['topology']);
   made.writeTopology(stdout.replace('name: etcd0,', 'name: etcd0, dns: [db0.example.org],'));
   const named = await made.coordinator(['apply', '-f', made.topologyFile, '--yes']);
   expect(named.stderr, describeOutcome(named)).toContain('to be signed');
   await signAll();
-  expectEnd(await made.coordinator(['certs', 'renew']), 0);
+  expectExit(await made.coordinator(['certs', 'renew']), 0);
   expect(readCertificate(serverOf(made)).dns).toContain('db0.example.org');
 });
 
 test('a running cluster rotates to a company CA and back, and its clients keep working', async (context) => {
   const made = await clusterOf(context, { version: rotatingEtcd('3.5.30') });
   await made.prepare();
-  expectEnd(await made.bootstrap(), 0);
+  expectExit(await made.bootstrap(), 0);
   const app = await client(made, 'app');
   const { stdout } = await made.must(['topology']);
   made.writeTopology(stdout.replace(/^pki: .*$/m, `pki: ${pki(`key: ${company.key}`)}`));
   const applied = await made.coordinator(['apply', '-f', made.topologyFile]);
-  expectEnd(applied, 0);
+  expectExit(applied, 0);
   expect(applied.stderr).toContain('certs rotate-ca');
-  expectEnd(await made.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 120_000 }), 0);
+  expectExit(await made.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 120_000 }), 0);
   expect(readCertificate(serverOf(made)).issuerCN).toBe('Company Servers');
   expect(
     splitCertificates(readFileSync(join(made.nodes[0]!.confDir, 'etcd-root-ca.pem'), 'utf8')),
@@ -218,19 +218,19 @@ test('a running cluster rotates to a company CA and back, and its clients keep w
     ETCDCTL_CERT: join(app, 'client.pem'),
     ETCDCTL_KEY: join(app, 'client-key.pem'),
   };
-  expectEnd(await runProgram(made.binaries.etcdctl, ['get', 'x'], { env }), 0);
-  expect(await isTaken(made, await client(made, 'app'))).toBe(true);
-  expectEnd(await made.coordinator(['certs', 'rotate-ca', '--finish', '--yes']), 0);
-  expectEnd(await made.coordinator(['restart', '--pending', '--yes'], { timeoutMs: 120_000 }), 0);
-  expect(await isTaken(made, app)).toBe(true);
-  expectEnd(await made.coordinator(['status']), 0);
+  expectExit(await runProgram(made.binaries.etcdctl, ['get', 'x'], { env }), 0);
+  expect(await isAccepted(made, await client(made, 'app'))).toBe(true);
+  expectExit(await made.coordinator(['certs', 'rotate-ca', '--finish', '--yes']), 0);
+  expectExit(await made.coordinator(['restart', '--pending', '--yes'], { timeoutMs: 120_000 }), 0);
+  expect(await isAccepted(made, app)).toBe(true);
+  expectExit(await made.coordinator(['status']), 0);
 
   // Rotate back to a generated CA, while clients trust only the company root.
   made.writeTopology(stdout);
-  expectEnd(await made.coordinator(['apply', '-f', made.topologyFile]), 0);
-  expectEnd(await made.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 120_000 }), 0);
+  expectExit(await made.coordinator(['apply', '-f', made.topologyFile]), 0);
+  expectExit(await made.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 120_000 }), 0);
   expect(readCertificate(serverOf(made)).issuerCN).not.toContain('Company Servers 2');
-  expect(await isTaken(made, app)).toBe(true);
+  expect(await isAccepted(made, app)).toBe(true);
 });
 
 test('init refuses a chain without its root, a chain in the wrong order and a mismatched key', async (context) => {
@@ -243,9 +243,9 @@ test('init refuses a chain without its root, a chain in the wrong order and a mi
   expect(rootless.stderr).toContain(
     '"Company Servers" was signed by "Company Root", whose certificate is missing',
   );
-  const turned = join(made.dir, 'turned.pem');
-  writeFileSync(turned, company.root + readFileSync(join(company.dir, 'issuing.pem'), 'utf8'));
-  made.writeTopology(text.replace(company.chain, turned));
+  const reversed = join(made.dir, 'turned.pem');
+  writeFileSync(reversed, company.root + readFileSync(join(company.dir, 'issuing.pem'), 'utf8'));
+  made.writeTopology(text.replace(company.chain, reversed));
   expect((await init()).stderr).toContain('must begin with the signing CA');
   const other = join(made.dir, 'other-key.pem');
   const { key } = await createAuthority({
@@ -253,7 +253,7 @@ test('init refuses a chain without its root, a chain in the wrong order and a mi
   });
   writeFileSync(other, key);
   made.writeTopology(text.replace(company.key, other));
-  const strange = await init();
-  expect(strange.code, describeOutcome(strange)).toBe(2);
-  expect(strange.stderr).toContain('does not match the first certificate');
+  const wrongKey = await init();
+  expect(wrongKey.code, describeOutcome(wrongKey)).toBe(2);
+  expect(wrongKey.stderr).toContain('does not match the first certificate');
 });

@@ -25,7 +25,7 @@ async function open(options: BrowserContextOptions = {}) {
     return () => void listeners.delete(listener);
   };
   const server = await startUiServer({ port: 0, assets: await readPageAssets(), source: { subscribe } });
-  const { page, offences } = await openPage(browser, server.newLink(), options);
+  const { page, forbiddenEvents: offences } = await openPage(browser, server.newLink(), options);
   onTestFinished(async () => {
     await page.context().close();
     await server.close();

@@ -43,7 +43,7 @@ describe.runIf(unavailable === undefined)('the page with a real cluster', () => 
     ui = world.cluster.startCoordinator(['ui'], { timeoutMs: 900_000 });
     const browser = await launchBrowser();
     const link = await waitFor('the link', () => /^(http\S+)\n/.exec(ui.stdout())?.[1], 60_000);
-    ({ page, offences } = await openPage(browser, link));
+    ({ page, forbiddenEvents: offences } = await openPage(browser, link));
     return async () => {
       ui.kill('SIGKILL');
       await browser.close();
@@ -102,7 +102,7 @@ describe.runIf(unavailable === undefined)('the page with a real cluster', () => 
     await shows('#health.warn', 'Degraded');
     await expect.poll(() => page.locator('.drawing .edge.down').count(), { timeout: 60_000 }).toBe(2);
     await shows('#advice .step', `On ${node.name}: check the network`);
-    partitions.mend();
+    partitions.healAll();
     await showsHealthy();
   });
 

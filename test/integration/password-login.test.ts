@@ -6,7 +6,7 @@ import {
   type EtcdVersion,
   etcdArchive,
   etcdVersions,
-  expectEnd,
+  expectExit,
   type TestCluster,
   testCluster,
 } from '../support/index.js';
@@ -37,7 +37,7 @@ describe.each(variants)('clientCertificates: %s, from etcd %s to %s', (mode, fro
 
   async function expectVoters(version: EtcdVersion): Promise<void> {
     const status = await run('status', '-o', 'json');
-    expectEnd(status, 0);
+    expectExit(status, 0);
     expect(JSON.parse(status.stdout).members).toMatchObject(
       cluster.nodes.map(() => ({ role: 'voter', version })),
     );
@@ -53,42 +53,42 @@ describe.each(variants)('clientCertificates: %s, from etcd %s to %s', (mode, fro
     for (const node of cluster.nodes) node.configure({ etcdBinary: 'auto' });
     writeTopology(from);
     await cluster.prepare(2);
-    expectEnd(await cluster.bootstrap(), 0);
+    expectExit(await cluster.bootstrap(), 0);
   });
   afterAll(() => cluster.close());
 
   test('`auth enable` requires a password from clients, and the coordinator keeps its access', async () => {
     const etcdctl = (...args: string[]) => cluster.etcdctl(args, [cluster.nodes[0]!]);
-    expectEnd(await etcdctl('user', 'add', 'app:secret'), 0);
-    expectEnd(await etcdctl('role', 'add', 'app'), 0);
-    expectEnd(await etcdctl('role', 'grant-permission', '--prefix', 'app', 'readwrite', 'app/'), 0);
-    expectEnd(await etcdctl('user', 'grant-role', 'app', 'app'), 0);
-    expectEnd(await run('auth', 'enable', '--yes'), 0);
+    expectExit(await etcdctl('user', 'add', 'app:secret'), 0);
+    expectExit(await etcdctl('role', 'add', 'app'), 0);
+    expectExit(await etcdctl('role', 'grant-permission', '--prefix', 'app', 'readwrite', 'app/'), 0);
+    expectExit(await etcdctl('user', 'grant-role', 'app', 'app'), 0);
+    expectExit(await run('auth', 'enable', '--yes'), 0);
     expect((await etcdctl('get', 'app/key')).code).not.toBe(0);
-    expectEnd(await asApp('put', 'app/key', 'value'), 0);
-    expectEnd(await run('status'), 0);
+    expectExit(await asApp('put', 'app/key', 'value'), 0);
+    expectExit(await run('status'), 0);
   });
 
   test('a new node receives the password and becomes a voter', async () => {
     const node = cluster.nodes[2]!;
     writeTopology(from);
-    expectEnd(await run('apply', '-f', cluster.topologyFile), 0);
-    await cluster.giveTokens([node.name]);
+    expectExit(await run('apply', '-f', cluster.topologyFile), 0);
+    await cluster.installTokens([node.name]);
     await node.startAgent();
-    expectEnd(await run('bootstrap', '--yes'), 0);
+    expectExit(await run('bootstrap', '--yes'), 0);
     await expectVoters(from);
   });
 
   test('`upgrade` moves every member to the next minor version', async () => {
     writeTopology(to);
-    expectEnd(await run('apply', '-f', cluster.topologyFile), 0);
-    expectEnd(await run('upgrade', '--yes', '--snapshot', join(cluster.dir, 'before.db')), 0);
+    expectExit(await run('apply', '-f', cluster.topologyFile), 0);
+    expectExit(await run('upgrade', '--yes', '--snapshot', join(cluster.dir, 'before.db')), 0);
     await expectVoters(to);
   });
 
   test('`auth disable` admits clients without a password again', async () => {
-    expectEnd(await run('auth', 'disable', '--yes'), 0);
+    expectExit(await run('auth', 'disable', '--yes'), 0);
     expect((await cluster.etcdctl(['get', 'app/key'])).stdout).toContain('value');
-    expectEnd(await run('status'), 0);
+    expectExit(await run('status'), 0);
   });
 });

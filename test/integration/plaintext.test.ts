@@ -4,15 +4,15 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import {
+  defaultEtcdVersion,
   type EtcdVersion,
   etcdBinaries,
-  expectEnd,
+  etcdctlTimeouts,
+  expectExit,
   freePorts,
-  patientEtcdctl,
   rotatingEtcd,
   runProgram,
   type TestNode,
-  usualVersion,
   waitFor,
 } from '../support/index.js';
 import { wipe } from '../worlds/loopback/faults.js';
@@ -52,7 +52,7 @@ async function httpCluster(
         arrange?.(node);
       }
     },
-    begin: 3,
+    initialNodes: 3,
   });
   const { cluster, nodes } = world;
   const applyWords = (text: string) => {
@@ -67,7 +67,7 @@ async function httpCluster(
     apply: (plaintext: object | undefined, ...more: string[]) =>
       cluster.coordinator([...applyWords(topology(plaintext)), ...more], { timeoutMs: 300_000 }),
     /** Returns the exit code of a gRPC write without TLS. */
-    putOverHttp: async (endpoint: string, timeouts: object = patientEtcdctl) =>
+    putOverHttp: async (endpoint: string, timeouts: object = etcdctlTimeouts) =>
       (
         await runProgram(cluster.binaries.etcdctl, ['--endpoints', endpoint, 'put', 'a', 'b'], {
           env: { ...timeouts },
@@ -118,16 +118,16 @@ describe.each(variants)('etcd %s, %s ports', (version, ports) => {
     await world.roundWithoutOutage(async () => {
       await interruptApply(advertising);
       expect((await subject.listed('peerURLs'))?.join()).toContain('https:');
-      expectEnd(await subject.apply(allHttp, '--yes'), 0);
+      expectExit(await subject.apply(allHttp, '--yes'), 0);
     });
   });
 
   test('peers switch to https, also if the command is killed, and then https is advertised', async () => {
     await world.roundWithoutOutage(async () => {
-      expectEnd(await subject.apply(advertising, '--yes'), 0);
+      expectExit(await subject.apply(advertising, '--yes'), 0);
       expect(await subject.listed('clientURLs')).toEqual(subject.endpoints.toSorted());
       await interruptApply(listening);
-      expectEnd(await subject.apply(listening, '--yes'), 0);
+      expectExit(await subject.apply(listening, '--yes'), 0);
       for (const node of world.nodes) node.peerScheme = 'https';
     });
     expect(await subject.listed('clientURLs')).toEqual(world.nodes.map(({ clientURL }) => clientURL).sort());
@@ -141,28 +141,28 @@ describe.each(variants)('etcd %s, %s ports', (version, ports) => {
       `etcd\\d: .*127\\.0\\.0\\.1.* has ${ports === 'shared' ? '\\d+' : 1} connection`,
     );
     const pids = world.cluster.etcdPids();
-    expectEnd(await subject.apply(undefined, '--yes'), 6, users);
+    expectExit(await subject.apply(undefined, '--yes'), 6, users);
     const forced = await subject.apply(undefined, '--converge', '--dry-run', '--disconnect-clients');
-    expectEnd(forced, 0, users);
+    expectExit(forced, 0, users);
     expect(world.cluster.etcdPids()).toEqual(pids);
 
     const written = await writer.stop();
     const override = ports === 'shared' ? ['--disconnect-clients'] : [];
     await world.roundWithoutOutage(async () =>
-      expectEnd(await subject.apply(undefined, '--yes', ...override), 0),
+      expectExit(await subject.apply(undefined, '--yes', ...override), 0),
     );
-    await world.expectKept(written);
+    await world.expectWritesKept(written);
     expect(await subject.putOverHttp(subject.endpoints[0]!, { ETCDCTL_COMMAND_TIMEOUT: '1s' })).not.toBe(0);
     for (const node of world.nodes) expect(node.confValue('ETCD_LISTEN_CLIENT_URLS')).toBe(node.clientURL);
     expect(await subject.hardening()).toEqual([]);
   });
 
   test('plaintext can be enabled again, with a warning', async () => {
-    expectEnd(await subject.apply(listening, '--yes'), 0, /warning: .*http:\/\/127/);
+    expectExit(await subject.apply(listening, '--yes'), 0, /warning: .*http:\/\/127/);
     expect(await subject.putOverHttp(subject.endpoints[0]!)).toBe(0);
     // Only the agents and etcd itself are connected now.
     for (const node of world.nodes) world.admin(node).close();
-    expectEnd(await subject.apply(undefined, '--dry-run'), 0);
+    expectExit(await subject.apply(undefined, '--dry-run'), 0);
   });
 
   async function interruptApply(plaintext: object): Promise<void> {
@@ -182,7 +182,7 @@ describe.each(variants)('etcd %s, %s ports', (version, ports) => {
 });
 
 test('a member that cannot start with https peer URLs returns to http', async ({ onTestFinished }) => {
-  const { world, apply } = await httpCluster(usualVersion, 'separate', 3, (node) => {
+  const { world, apply } = await httpCluster(defaultEtcdVersion, 'separate', 3, (node) => {
     const etcdBinary = join(node.dir, 'etcd');
     const script = `#!/bin/sh\ncase "$ETCD_LISTEN_PEER_URLS" in ${node.peerURL.replace('http:', 'https:')}) export ETCD_MAX_WALS=invalid;; esac\nexec ${node.etcd} "$@"\n`;
     writeFileSync(etcdBinary, script, { mode: 0o755 });
@@ -192,7 +192,7 @@ test('a member that cannot start with https peer URLs returns to http', async ({
   });
   onTestFinished(() => world.close());
   await world.roundWithoutOutage(async () => expect((await apply(advertising, '--yes')).code).not.toBe(0));
-  expectEnd(await apply(allHttp, '--dry-run', '--exit-code'), 0);
+  expectExit(await apply(allHttp, '--dry-run', '--exit-code'), 0);
 });
 
 test('maintenance commands work while clients and peers use http', async ({ onTestFinished }) => {
@@ -210,7 +210,7 @@ test('maintenance commands work while clients and peers use http', async ({ onTe
   const [first, second, third, fourth] = nodes as [TestNode, TestNode, TestNode, TestNode];
   const run = (...words: string[]) => cluster.must(words, { timeoutMs: 300_000 });
   const expectHttp = async () => {
-    await world.whole(120_000);
+    await world.waitUntilHealthy(120_000);
     expect(await listed('clientURLs')).toEqual(endpoints.toSorted());
     for (const endpoint of endpoints) expect(await putOverHttp(endpoint)).toBe(0);
   };
@@ -218,12 +218,12 @@ test('maintenance commands work while clients and peers use http', async ({ onTe
   cpSync(cluster.stateDir, stale, { recursive: true });
 
   const shared = topology(allHttp).replace(/(peers: true\n) +clientPort: \d+\n/g, '$1');
-  expectEnd(await cluster.coordinator([...applyWords(shared), '--yes']), 6, '3.4.23');
+  expectExit(await cluster.coordinator([...applyWords(shared), '--yes']), 6, '3.4.23');
 
   await run(...applyWords(topology(allHttp, 4)), '--yes');
-  await cluster.giveTokens([fourth.name]);
+  await cluster.installTokens([fourth.name]);
   await fourth.startAgent();
-  expectEnd(await cluster.bootstrap(), 0, /plaintext/);
+  expectExit(await cluster.bootstrap(), 0, /plaintext/);
   await expectHttp();
 
   const refreshed = await cluster.must(['state', 'refresh', '--dry-run'], { stateDir: stale });
@@ -242,7 +242,7 @@ test('maintenance commands work while clients and peers use http', async ({ onTe
   for (const node of nodes) install(node, '3.5.30');
   await run('upgrade', '--yes', '--snapshot', join(cluster.dir, 'upgrade.db'));
 
-  await Promise.all([first, second, third].map((node) => node.endAgent()));
+  await Promise.all([first, second, third].map((node) => node.terminateAgent()));
   for (const node of [first, second, third]) await wipe(node, 'killed');
   await cluster.startAgents();
   await run('recover', '--yes', '--confirm', cluster.name);

@@ -4,8 +4,9 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
+  defaultEtcdVersion,
   etcdBinaries,
-  expectEnd,
+  expectExit,
   fingerprint,
   type Outcome,
   processesOf,
@@ -13,12 +14,11 @@ import {
   root,
   runProgram,
   startProgram,
-  usualVersion,
   waitFor,
   workspace,
 } from '../support/index.js';
 
-const { etcd, etcdctl } = etcdBinaries(usualVersion);
+const { etcd, etcdctl } = etcdBinaries(defaultEtcdVersion);
 let home: string;
 let dir: string;
 
@@ -46,7 +46,7 @@ async function ctl(...args: string[]): Promise<Outcome> {
 describe('playground', () => {
   test('up --detach starts a healthy cluster and writes only to its own directory', async () => {
     const outcome = await coordinator('playground', 'up', '--detach', '--dir', dir);
-    expectEnd(outcome, 0, 'playground down --dir');
+    expectExit(outcome, 0, 'playground down --dir');
     expect(outcome.stdout.match(/is healthy/g)).toHaveLength(3);
     expect((await ctl('put', 'kept', 'through everything')).code).toBe(0);
     expect(readdirSync(home).sort()).toEqual(['p', 'tmp']);
@@ -56,18 +56,18 @@ describe('playground', () => {
 
   test('up on a running playground restarts no process', async () => {
     const before = pids();
-    expectEnd(await coordinator('playground', 'up', '--detach', '--dir', dir), 0);
+    expectExit(await coordinator('playground', 'up', '--detach', '--dir', dir), 0);
     expect(pids()).toEqual(before);
   });
 
   test('status reports the playground, and other commands reach it with --state', async () => {
     const outcome = await coordinator('playground', 'status', '--dir', dir, '-o', 'json');
-    expectEnd(outcome, 0);
+    expectExit(outcome, 0);
     expect(JSON.parse(outcome.stdout)).toMatchObject({
       kind: 'PlaygroundStatus',
       quorum: { voters: 3, healthy: 3, tolerates: 1 },
     });
-    expectEnd(await coordinator('--state', join(dir, 'coordinator'), 'health'), 0);
+    expectExit(await coordinator('--state', join(dir, 'coordinator'), 'health'), 0);
   });
 
   test('a dry run of apply --converge refuses an etcd file that the agents would not use', async () => {
@@ -76,28 +76,28 @@ describe('playground', () => {
     const install = `install: { from: file, file: ${etcd}, sha256: ${sha256} }, `;
     writeFileSync(file, readFileSync(join(dir, 'cluster.yaml'), 'utf8').replace('etcd: { ', `$&${install}`));
     const words = ['apply', '-f', file, '--converge', '--dry-run'];
-    expectEnd(await coordinator('--state', join(dir, 'coordinator'), ...words), 6, 'etcdBinary');
+    expectExit(await coordinator('--state', join(dir, 'coordinator'), ...words), 6, 'etcdBinary');
   });
 
   test('down --keep stops every process, and up resumes with the same data', async () => {
-    expectEnd(await coordinator('playground', 'down', '--keep', '--dir', dir), 0);
+    expectExit(await coordinator('playground', 'down', '--keep', '--dir', dir), 0);
     expect(processesOf(dir)).toEqual([]);
     const stopped = await coordinator('playground', 'status', '--dir', dir);
-    expectEnd(stopped, 5, 'agents not running: etcd0, etcd1, etcd2');
+    expectExit(stopped, 5, 'agents not running: etcd0, etcd1, etcd2');
     // While it is stopped, a member loses its data. The next up is not given the etcd path.
     rmSync(join(dir, 'etcd1', 'data'), { recursive: true });
     const { ETCD_BIN: _, ...env } = environment();
     const words = ['playground', 'up', '--detach', '--dir', dir];
-    expectEnd(await runProgram(programs.coordinator, words, { env: { ...env, PATH: '/usr/bin:/bin' } }), 0);
+    expectExit(await runProgram(programs.coordinator, words, { env: { ...env, PATH: '/usr/bin:/bin' } }), 0);
     expect((await ctl('get', 'kept', '--print-value-only')).stdout).toBe('through everything\n');
     expect(JSON.parse(readFileSync(join(dir, 'playground.json'), 'utf8'))).toMatchObject({ etcd });
   });
 
   test('down removes the directory and leaves no process', async () => {
-    expectEnd(await coordinator('playground', 'down', '--dir', dir), 0);
+    expectExit(await coordinator('playground', 'down', '--dir', dir), 0);
     expect(processesOf(dir)).toEqual([]);
     expect(existsSync(dir)).toBe(false);
-    expectEnd(await coordinator('playground', 'down', '--dir', dir), 1, 'there is no playground');
+    expectExit(await coordinator('playground', 'down', '--dir', dir), 1, 'there is no playground');
   });
 
   test('up, down and status refuse a directory that is not a playground, and leave it unchanged', async () => {
@@ -106,11 +106,11 @@ describe('playground', () => {
     writeFileSync(join(other, 'thesis.txt'), 'years of work');
     const before = fingerprint(other);
     for (const command of ['up', 'down', 'status']) {
-      expectEnd(await coordinator('playground', command, '--dir', other), 6, 'is not a playground');
+      expectExit(await coordinator('playground', command, '--dir', other), 6, 'is not a playground');
     }
     // A marker file that the playground did not write is not accepted.
     writeFileSync(join(other, 'playground.json'), '{}');
-    expectEnd(await coordinator('playground', 'down', '--dir', other), 6, 'is not a playground');
+    expectExit(await coordinator('playground', 'down', '--dir', other), 6, 'is not a playground');
     expect(readFileSync(join(other, 'thesis.txt'), 'utf8')).toBe('years of work');
     expect(fingerprint(other).filter((line) => line.startsWith('thesis'))).toEqual(
       before.filter((line) => line.startsWith('thesis')),
@@ -132,7 +132,7 @@ describe('playground', () => {
 
   test('foreground up prints one JSON document, serves until Ctrl-C and then removes everything', async () => {
     const outcome = await upUntil('Press Ctrl-C to stop and remove', '-o', 'json');
-    expectEnd(outcome, 0, 'Stopped 1 nodes and removed');
+    expectExit(outcome, 0, 'Stopped 1 nodes and removed');
     expect(JSON.parse(outcome.stdout)).toMatchObject({ kind: 'Playground' });
     expect(processesOf(dir)).toEqual([]);
     expect(existsSync(dir)).toBe(false);
@@ -146,12 +146,12 @@ describe('playground', () => {
         if (line.startsWith('Press Ctrl-C to stop')) resolve();
       });
     });
-    expectEnd(await coordinator('playground', 'down', '--dir', dir), 0);
-    expectEnd(await coordinator('playground', 'up', '--nodes', '1', '--detach', '--dir', dir), 0);
+    expectExit(await coordinator('playground', 'down', '--dir', dir), 0);
+    expectExit(await coordinator('playground', 'up', '--nodes', '1', '--detach', '--dir', dir), 0);
     running.kill('SIGTERM');
-    expectEnd(await running.ended, 0, 'stopped by another command');
+    expectExit(await running.ended, 0, 'stopped by another command');
     expect((await ctl('put', 'still', 'there')).code).toBe(0);
-    expectEnd(await coordinator('playground', 'down', '--dir', dir), 0);
+    expectExit(await coordinator('playground', 'down', '--dir', dir), 0);
   });
 
   test.each(['Wait until all members', 'Create the CAs', 'Start 1 agents'])(
@@ -160,35 +160,35 @@ describe('playground', () => {
       let outcome = await upUntil(phase);
       // Startup may finish before the signal arrives, which gives exit code 0, but not five times in a row.
       for (let again = 1; again <= 4 && outcome.code === 0; again += 1) outcome = await upUntil(phase);
-      expectEnd(outcome, 130, 'everything was stopped and removed');
+      expectExit(outcome, 130, 'everything was stopped and removed');
       expect(processesOf(dir)).toEqual([]);
       expect(existsSync(dir)).toBe(false);
     },
   );
 
   test('an interrupted up --detach stops its processes and keeps the directory', async () => {
-    expectEnd(await upUntil('Start 1 agents', '--detach'), 130, `kept ${dir}`, `playground up --dir ${dir}`);
+    expectExit(await upUntil('Start 1 agents', '--detach'), 130, `kept ${dir}`, `playground up --dir ${dir}`);
     expect(processesOf(dir)).toEqual([]);
     expect(existsSync(dir)).toBe(true);
-    expectEnd(await coordinator('playground', 'down', '--dir', dir), 0);
+    expectExit(await coordinator('playground', 'down', '--dir', dir), 0);
     expect(existsSync(dir)).toBe(false);
   });
 
   test('Ctrl-C stops a pre-existing playground and keeps its data', async () => {
-    expectEnd(await coordinator('playground', 'up', '--nodes', '1', '--detach', '--dir', dir), 0);
+    expectExit(await coordinator('playground', 'up', '--nodes', '1', '--detach', '--dir', dir), 0);
     expect((await ctl('put', 'kept', 'again')).code).toBe(0);
-    expectEnd(await coordinator('playground', 'down', '--keep', '--dir', dir), 0);
-    expectEnd(await upUntil('Start 1 agents', '--nodes', '1'), 130, `kept ${dir}`);
-    expectEnd(await upUntil('Press Ctrl-C to stop the playground and keep'), 0, `kept their data in ${dir}`);
+    expectExit(await coordinator('playground', 'down', '--keep', '--dir', dir), 0);
+    expectExit(await upUntil('Start 1 agents', '--nodes', '1'), 130, `kept ${dir}`);
+    expectExit(await upUntil('Press Ctrl-C to stop the playground and keep'), 0, `kept their data in ${dir}`);
     expect(processesOf(dir)).toEqual([]);
-    expectEnd(await coordinator('playground', 'up', '--detach', '--dir', dir), 0);
+    expectExit(await coordinator('playground', 'up', '--detach', '--dir', dir), 0);
     expect((await ctl('get', 'kept', '--print-value-only')).stdout).toBe('again\n');
-    expectEnd(await coordinator('playground', 'down', '--dir', dir), 0);
+    expectExit(await coordinator('playground', 'down', '--dir', dir), 0);
   });
 
   test('a missing etcd binary is a usage error that suggests --etcd', async () => {
     const outcome = await coordinator('playground', 'up', '--etcd', join(home, 'no-etcd'), '--dir', dir);
-    expectEnd(outcome, 2, 'no-etcd', '--etcd PATH');
+    expectExit(outcome, 2, 'no-etcd', '--etcd PATH');
     expect(existsSync(dir)).toBe(false);
   });
 });
@@ -208,12 +208,12 @@ interface Demo {
 
 describe('playground break', () => {
   beforeAll(async () => {
-    expectEnd(await coordinator('playground', 'up', '--detach', '--dir', dir), 0);
+    expectExit(await coordinator('playground', 'up', '--detach', '--dir', dir), 0);
     expect((await ctl('put', 'kept', 'before all faults')).code).toBe(0);
   });
   afterAll(async () => {
     expect((await ctl('get', 'kept', '--print-value-only')).stdout).toBe('before all faults\n');
-    expectEnd(await coordinator('playground', 'down', '--dir', dir), 0);
+    expectExit(await coordinator('playground', 'down', '--dir', dir), 0);
     expect(processesOf(home)).toEqual([]);
   });
 
@@ -228,14 +228,14 @@ describe('playground break', () => {
     [['--kill', '--wipe'], 'one fault at a time'],
   ])('the fault options %j are a usage error, and no fault is injected', async (faults, words) => {
     const before = pids();
-    expectEnd(await breakIt('etcd1', ...faults), 2, words);
+    expectExit(await breakIt('etcd1', ...faults), 2, words);
     expect(pids()).toEqual(before);
   });
 
   test('an unknown node and a missing playground directory are refused', async () => {
-    expectEnd(await breakIt('etcd7', '--kill'), 2, 'etcd0, etcd1, etcd2');
+    expectExit(await breakIt('etcd7', '--kill'), 2, 'etcd0, etcd1, etcd2');
     const nowhere = join(home, 'nowhere');
-    expectEnd(
+    expectExit(
       await coordinator('playground', 'break', 'etcd1', '--kill', '--dir', nowhere),
       1,
       'there is no playground',
@@ -245,7 +245,7 @@ describe('playground break', () => {
   test('--kill: etcd is restarted as the same member', async () => {
     const before = pidOf('etcd1');
     const outcome = await breakIt('etcd1', '--kill', '-o', 'json');
-    expectEnd(outcome, 0, 'killed etcd', 'is a healthy voter');
+    expectExit(outcome, 0, 'killed etcd', 'is a healthy voter');
     const { memberBefore, memberAfter } = JSON.parse(outcome.stdout);
     expect(memberAfter).toBe(memberBefore);
     expect(pidOf('etcd1')).not.toBe(before);
@@ -254,23 +254,23 @@ describe('playground break', () => {
   // The README commands, the demo and the Ctrl-C test below also wipe a member.
   test('--wipe: the leader rejoins as a new member, and the repair steps are reported', async () => {
     const outcome = await breakIt('leader', '--wipe', '-o', 'json');
-    expectEnd(outcome, 0, 'removed the old member', 'promoted to voter');
-    const told = JSON.parse(outcome.stdout);
-    expect(told.memberAfter).not.toBe(told.memberBefore);
-    expect(told.members.map((member: { id: string }) => member.id)).toContain(told.memberAfter);
-    expect(told.story.length).toBeGreaterThan(4);
+    expectExit(outcome, 0, 'removed the old member', 'promoted to voter');
+    const report = JSON.parse(outcome.stdout);
+    expect(report.memberAfter).not.toBe(report.memberBefore);
+    expect(report.members.map((member: { id: string }) => member.id)).toContain(report.memberAfter);
+    expect(report.story.length).toBeGreaterThan(4);
   });
 
   test('--corrupt: etcd rejects its WAL, and the member is replaced', async () => {
     const outcome = await breakIt('follower', '--corrupt', '-o', 'json');
-    expectEnd(outcome, 0, 'corruption error (walCrc)');
+    expectExit(outcome, 0, 'corruption error (walCrc)');
     const { memberBefore, memberAfter } = JSON.parse(outcome.stdout);
     expect(memberAfter).not.toBe(memberBefore);
   });
 
   test('--remove: a member removed through a peer rejoins automatically', async () => {
     const outcome = await breakIt('etcd2', '--remove', '-o', 'json');
-    expectEnd(outcome, 0, 'was removed manually');
+    expectExit(outcome, 0, 'was removed manually');
     const { memberBefore, memberAfter } = JSON.parse(outcome.stdout);
     expect(memberAfter).not.toBe(memberBefore);
   });
@@ -279,7 +279,7 @@ describe('playground break', () => {
     const before = pidOf('etcd0');
     const beganMs = performance.now();
     const outcome = await breakIt('etcd0', '--hang', '--no-follow');
-    expectEnd(outcome, 0, `kill -CONT ${before}`, 'restarts etcd after 5s', 'events --node etcd0');
+    expectExit(outcome, 0, `kill -CONT ${before}`, 'restarts etcd after 5s', 'events --node etcd0');
     expect(outcome.stdout).toContain('SIGSTOP');
     process.kill(before!, 'SIGCONT');
     // After this time the agent may have restarted etcd, as the message says.
@@ -301,7 +301,7 @@ describe('playground break', () => {
     running.onLine((line) => {
       if (line.includes('deleted all of its data')) running.kill('SIGINT');
     });
-    expectEnd(await running.ended, 130, 'no longer watching');
+    expectExit(await running.ended, 130, 'no longer watching');
     await waitFor(
       'a healthy playground',
       async () => (await coordinator('playground', 'status', '--dir', dir)).code === 0,
@@ -317,28 +317,28 @@ describe('demo', () => {
 
   test('repairs a wiped member under load, keeps every acknowledged write, exits 0 and cleans up', async () => {
     const outcome = await coordinator('-o', 'json', 'playground', 'demo');
-    expectEnd(
+    expectExit(
       outcome,
       0,
       'deleted all of its data',
       'is a healthy voter',
       'Everything was stopped and removed.',
     );
-    const told = JSON.parse(outcome.stdout) as Demo;
-    expect(told.health.map(({ kind }) => kind)).toEqual(['healthy', 'healthy', 'healthy']);
-    expect(told.fault.memberAfter).not.toBe(told.fault.memberBefore);
-    expect(told.members.map(({ id }) => id)).toContain(told.fault.memberAfter);
-    expect(told.members.map(({ id }) => id)).not.toContain(told.fault.memberBefore);
-    expect(told.writes.acknowledged).toBeGreaterThan(5);
-    expect(told.writes).toMatchObject({ found: told.writes.acknowledged, missing: [] });
-    expect(told.healMs).toBeGreaterThan(1_000);
-    expect(told.writes.longestStallMs).toBeGreaterThan(0);
+    const report = JSON.parse(outcome.stdout) as Demo;
+    expect(report.health.map(({ kind }) => kind)).toEqual(['healthy', 'healthy', 'healthy']);
+    expect(report.fault.memberAfter).not.toBe(report.fault.memberBefore);
+    expect(report.members.map(({ id }) => id)).toContain(report.fault.memberAfter);
+    expect(report.members.map(({ id }) => id)).not.toContain(report.fault.memberBefore);
+    expect(report.writes.acknowledged).toBeGreaterThan(5);
+    expect(report.writes).toMatchObject({ found: report.writes.acknowledged, missing: [] });
+    expect(report.healMs).toBeGreaterThan(1_000);
+    expect(report.writes.longestStallMs).toBeGreaterThan(0);
     expect(readdirSync(join(home, 'tmp'))).toEqual([]);
     expect(processesOf(join(home, 'tmp'))).toEqual([]);
   });
 
   test('refuses to run with fewer than three nodes', async () => {
-    expectEnd(await coordinator('playground', 'demo', '--nodes', '2'), 2, 'at least 3 nodes');
+    expectExit(await coordinator('playground', 'demo', '--nodes', '2'), 2, 'at least 3 nodes');
   });
 
   test('exits 130 and cleans up if interrupted during the repair', async () => {
@@ -346,7 +346,7 @@ describe('demo', () => {
     running.onLine((line) => {
       if (line.includes('replacing the member')) running.kill('SIGINT');
     });
-    expectEnd(await running.ended, 130, 'interrupted');
+    expectExit(await running.ended, 130, 'interrupted');
     expect(readdirSync(join(home, 'tmp'))).toEqual([]);
     expect(processesOf(home)).toEqual([]);
   });
@@ -357,7 +357,7 @@ describe('demo', () => {
     running.onLine((line) => {
       if (line.startsWith('Wait until all members') && line.endsWith(' ...')) running.kill('SIGINT');
     });
-    expectEnd(await running.ended, 130, 'interrupted');
+    expectExit(await running.ended, 130, 'interrupted');
     expect(readdirSync(join(home, 'tmp'))).toEqual([]);
     expect(processesOf(home)).toEqual([]);
   });
@@ -373,7 +373,7 @@ test('the README playground commands work verbatim in a new shell in a checkout'
   // The PATH includes node, but neither etcdctl nor this checkout.
   const env = { COORDINATOR_CHECKOUT: root, HOME: home, PATH: `${dirname(process.execPath)}:/usr/bin:/bin` };
   const outcome = await runProgram('/bin/bash', ['-ec', words], { env });
-  expectEnd(outcome, 0, 'is a healthy voter', `next: eval "$(${root}/node_modules/.bin/coordinator --state`);
+  expectExit(outcome, 0, 'is a healthy voter', `next: eval "$(${root}/node_modules/.bin/coordinator --state`);
   expect(outcome.stdout.match(/, started, etcd\d, /g)).toHaveLength(3);
   expect(outcome.stderr).not.toContain('environment variable');
   expect(processesOf(home)).toEqual([]);

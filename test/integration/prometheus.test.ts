@@ -5,13 +5,13 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
+  defaultEtcdVersion,
   etcdBinaries,
-  expectEnd,
+  expectExit,
   type Outcome,
   processesOf,
   programs,
   runProgram,
-  usualVersion,
   waitFor,
   workspace,
 } from '../support/index.js';
@@ -47,9 +47,9 @@ else
         '--dir',
         playground,
         '--etcd',
-        etcdBinaries(usualVersion).etcd,
+        etcdBinaries(defaultEtcdVersion).etcd,
       ];
-      expectEnd(await runProgram(programs.coordinator, up), 0);
+      expectExit(await runProgram(programs.coordinator, up), 0);
       await coordinator('monitoring', 'export', join(home, 'export'));
       renameSync(join(home, 'export'), exported);
       prometheus = await startPrometheus(join(exported, 'prometheus.yml'), join(home, 'storage'));
@@ -78,7 +78,7 @@ else
 
     test('a repair fires no alert', async () => {
       const wipe = ['playground', 'break', 'leader', '--wipe', '--dir', playground];
-      expectEnd(await runProgram(programs.coordinator, wipe), 0);
+      expectExit(await runProgram(programs.coordinator, wipe), 0);
       await everyTargetIsScraped();
       expect(await everFired()).toEqual([]);
     });
@@ -155,7 +155,7 @@ async function coordinator(...args: string[]): Promise<Outcome> {
     join(playground, 'coordinator'),
     ...args,
   ]);
-  expectEnd(outcome, 0);
+  expectExit(outcome, 0);
   return outcome;
 }
 

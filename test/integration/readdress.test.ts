@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { expect, type TestContext, test } from 'vitest';
-import { clusterOf, etcdVersions, expectEnd, rotatingEtcd, type TestCluster } from '../support/index.js';
+import { clusterOf, etcdVersions, expectExit, rotatingEtcd, type TestCluster } from '../support/index.js';
 import { powerOff } from '../worlds/loopback/faults.js';
 import { Writer } from '../worlds/loopback/writer.js';
 
 const confirmed = ['--yes', '--confirm', 'test'];
-const patient = { timeoutMs: 300_000 };
+const longTimeout = { timeoutMs: 300_000 };
 const testMsMax = 600_000;
 
 test(
@@ -16,7 +16,7 @@ test(
   async (context) => {
     const cluster = await clusterOf(context, { version: rotatingEtcd('3.5.30') });
     await cluster.prepare();
-    expectEnd(await cluster.bootstrap(), 0);
+    expectExit(await cluster.bootstrap(), 0);
     const writer = await Writer.start(cluster, 'key/');
     // The first node falls behind, so it must not be the source.
     await powerOff(cluster.nodes[0]!);
@@ -32,8 +32,8 @@ test(
       ...cluster.nodes.map((node) => node.read('etc', 'etcd.pem')),
     ];
     const before = configuration();
-    expect((await cluster.must([...apply, '--dry-run'], patient)).stdout).toContain('most up-to-date');
-    expectEnd(await cluster.coordinator([...apply, '--yes'], patient), 2);
+    expect((await cluster.must([...apply, '--dry-run'], longTimeout)).stdout).toContain('most up-to-date');
+    expectExit(await cluster.coordinator([...apply, '--yes'], longTimeout), 2);
     expect(configuration()).toEqual(before);
 
     for (const phase of [
@@ -45,7 +45,7 @@ test(
       'Start etcd',
     ])
       await killAt(cluster, [...apply, ...confirmed], phase);
-    await cluster.must([...apply, ...confirmed], patient);
+    await cluster.must([...apply, ...confirmed], longTimeout);
 
     for (const node of cluster.nodes) {
       const keys = (await cluster.etcdctl(['get', 'key/', '--prefix', '--keys-only'], [node])).stdout.split(
@@ -63,13 +63,13 @@ test(
   async (context) => {
     const cluster = await clusterOf(context, { nodes: 1, version: rotatingEtcd(etcdVersions.at(-1)!) });
     await cluster.prepare();
-    expectEnd(await cluster.bootstrap(), 0);
+    expectExit(await cluster.bootstrap(), 0);
     const { header } = JSON.parse((await cluster.etcdctl(['put', 'key', 'first', '-w', 'json'])).stdout);
-    expectEnd(await cluster.etcdctl(['put', 'key', 'second']), 0);
+    expectExit(await cluster.etcdctl(['put', 'key', 'second']), 0);
     const converge = [...(await loseAddresses(cluster, context)), '--converge'];
-    expectEnd(await cluster.coordinator([...converge, '--yes'], patient), 2, '--confirm test');
+    expectExit(await cluster.coordinator([...converge, '--yes'], longTimeout), 2, '--confirm test');
     await killAt(cluster, [...converge, ...confirmed], 'Restore the snapshot');
-    await cluster.must([...converge, ...confirmed], patient);
+    await cluster.must([...converge, ...confirmed], longTimeout);
     expect((await cluster.etcdctl(['get', 'key'])).stdout).toBe('key\nsecond\n');
     expect((await cluster.etcdctl(['get', 'key', `--rev=${header.revision}`])).stdout).toBe('key\nfirst\n');
     await expectMoved(cluster);
@@ -82,11 +82,14 @@ test(
   async (context) => {
     const cluster = await clusterOf(context, { version: rotatingEtcd('3.4.23') });
     await cluster.prepare();
-    expectEnd(await cluster.bootstrap(), 0);
-    expectEnd(await cluster.etcdctl(['put', 'key', 'value']), 0);
+    expectExit(await cluster.bootstrap(), 0);
+    expectExit(await cluster.etcdctl(['put', 'key', 'value']), 0);
     await killAt(cluster, [...(await loseAddresses(cluster, context)), ...confirmed], 'Restore the snapshot');
     await powerOff(cluster.node('etcd2'));
-    expectEnd(await cluster.coordinator(['restore', 'undo', '--without', 'etcd2', ...confirmed], patient), 3);
+    expectExit(
+      await cluster.coordinator(['restore', 'undo', '--without', 'etcd2', ...confirmed], longTimeout),
+      3,
+    );
     expect((await cluster.etcdctl(['get', 'key'], cluster.nodes.slice(0, 2))).stdout).toBe('key\nvalue\n');
   },
   testMsMax,
@@ -110,7 +113,7 @@ async function loseAddresses(cluster: TestCluster, { onTestFinished }: TestConte
 }
 
 async function killAt(cluster: TestCluster, args: readonly string[], phase: string): Promise<void> {
-  const running = cluster.startCoordinator(args, patient);
+  const running = cluster.startCoordinator(args, longTimeout);
   running.onLine((line) => {
     if (line.startsWith(phase)) running.kill('SIGKILL');
   });

@@ -3,6 +3,6 @@
  * cover 3.4.23.
  */
 import { rotatingEtcd } from '../support/index.js';
-import { tellRecoverRows } from '../worlds/loopback/recover-rows.js';
+import { defineRecoverTests } from '../worlds/loopback/recover-tests.js';
 
-tellRecoverRows(rotatingEtcd('3.5.30'), 3, 'all');
+defineRecoverTests(rotatingEtcd('3.5.30'), 3, 'all');

@@ -5,7 +5,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { etcdBinaries } from '../support/etcd-binaries.js';
-import { expectEnd, type TestCluster, type TestNode, testCluster, waitFor } from '../support/index.js';
+import { expectExit, type TestCluster, type TestNode, testCluster, waitFor } from '../support/index.js';
 import { freePorts } from '../support/ports.js';
 import { processesOf } from '../support/process-table.js';
 
@@ -27,7 +27,7 @@ function apply(settings: string, flag = '--yes') {
 }
 
 async function useBinary(etcdBinary: string): Promise<void> {
-  await node.endAgent();
+  await node.terminateAgent();
   node.configure({ etcdBinary });
   await node.startAgent();
 }
@@ -50,10 +50,10 @@ describe('bootstrap', () => {
       /etcd0: cannot listen on .*expected http/,
     ],
   ])('refuses %s before a member starts, and so does a dry run', async (settings, reason) => {
-    expectEnd(await apply(settings), 0);
+    expectExit(await apply(settings), 0);
     for (const flags of [[], ['--dry-run']]) {
       const outcome = await cluster.bootstrap(...flags);
-      expectEnd(outcome, 6);
+      expectExit(outcome, 6);
       expect(outcome.stderr).toMatch(reason);
     }
     expect(cluster.record()).toBeUndefined();
@@ -64,12 +64,12 @@ describe('bootstrap', () => {
     'rehearses valid settings on etcd %s',
     async (version) => {
       await useBinary(etcdBinaries(version).etcd);
-      expectEnd(
+      expectExit(
         await apply(`quotaBackendBytes: 0, maxRequestBytes: 32768, ${metricsAt((await freePorts(1))[0]!)}`),
         0,
       );
       const outcome = await cluster.bootstrap('--dry-run');
-      expectEnd(outcome, 0, 'Test the etcd settings on etcd0: done');
+      expectExit(outcome, 0, 'Test the etcd settings on etcd0: done');
       expect(outcome.stderr).not.toContain('not tested in advance');
       expect(leftovers()).toEqual([]);
     },
@@ -85,7 +85,7 @@ describe('bootstrap', () => {
       await useBinary(hanging);
       const running = cluster.startCoordinator(['bootstrap', '--dry-run']);
       await waitFor('the throwaway etcd', () => throwaways().includes('sleep 600'), 60_000);
-      if (victim === 'agent') await node.endAgent();
+      if (victim === 'agent') await node.terminateAgent();
       else running.kill('SIGKILL');
       await running.ended;
       await waitFor('the cleanup', () => leftovers().length === 0, 30_000);
@@ -99,13 +99,13 @@ describe('apply on a running member', () => {
   beforeAll(async () => {
     await useBinary(node.etcd);
     metrics = metricsAt((await freePorts(1))[0]!);
-    expectEnd(await apply(metrics), 0);
-    expectEnd(await cluster.bootstrap(), 0);
+    expectExit(await apply(metrics), 0);
+    expectExit(await cluster.bootstrap(), 0);
   });
 
   test('accepts the ports that the member already uses, and the rehearsal does not disturb it', async () => {
     const before = [node.etcdPid(), node.read('etc', 'etcd.conf')];
-    expectEnd(
+    expectExit(
       await apply(`snapshotCount: 5000, ${metrics}`, '--dry-run'),
       0,
       'Test the etcd settings on etcd0: done',
@@ -120,8 +120,8 @@ describe('apply on a running member', () => {
     const server = createServer().listen(port, '127.0.0.1');
     onTestFinished(() => void server.close());
     await once(server, 'listening');
-    expectEnd(await apply(metricsAt(port!)), 6, 'in use by another program');
-    expectEnd(await apply(metricsAt(node.ports.client)), 6, 'uses the same port');
+    expectExit(await apply(metricsAt(port!)), 6, 'in use by another program');
+    expectExit(await apply(metricsAt(node.ports.client)), 6, 'uses the same port');
   });
 
   test.each([
@@ -130,6 +130,6 @@ describe('apply on a running member', () => {
     ['options: { ETCD_FEATURE_GATES: AllAlpha=true }', 'InitialCorruptCheck'],
     ['quotaBackendBytes: 1000000', 'minimum quota'],
   ])('refuses %s', async (settings, reason) => {
-    expectEnd(await apply(settings), 6, reason, 'nothing was changed');
+    expectExit(await apply(settings), 6, reason, 'nothing was changed');
   });
 });

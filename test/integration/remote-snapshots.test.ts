@@ -12,7 +12,7 @@ import {
   uploadSnapshot,
 } from '@etcd-agent/offsite';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { expectEnd, type Outcome, type TestCluster, testCluster, waitFor } from '../support/index.js';
+import { expectExit, type Outcome, type TestCluster, testCluster, waitFor } from '../support/index.js';
 import { freePorts } from '../support/ports.js';
 import { root, runProgram, startProgram } from '../support/programs.js';
 import { type S3Front, startS3Front } from '../support/s3-front.js';
@@ -40,7 +40,7 @@ const storedValue = async () =>
   (await cluster.etcdctl(['get', '/app/key', '--print-value-only'])).stdout.trim();
 
 function documentOf(outcome: Outcome, code = 0): Record<string, unknown> {
-  expectEnd(outcome, code);
+  expectExit(outcome, code);
   return JSON.parse(outcome.stdout) as Record<string, unknown>;
 }
 
@@ -105,10 +105,10 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
     const snapshots = { every: '24h', minFreeBytes: '900000GiB', s3: settings };
     cluster.writeTopology(`${cluster.topologyText()}snapshots: ${JSON.stringify(snapshots)}\n`);
     await cluster.prepare();
-    expectEnd(await cluster.bootstrap(), 0);
+    expectExit(await cluster.bootstrap(), 0);
     for (const version of ['good', 'newer']) {
-      expectEnd(await cluster.etcdctl(['put', '/app/key', version]), 0);
-      expectEnd(await cluster.etcdctl(['snapshot', 'save', path(`${version}.db`)]), 0);
+      expectExit(await cluster.etcdctl(['put', '/app/key', version]), 0);
+      expectExit(await cluster.etcdctl(['snapshot', 'save', path(`${version}.db`)]), 0);
     }
     good = await upload('good.db', 1);
     return async () => {
@@ -122,7 +122,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
     const name = await uploadNewer();
     await bucket.delete(keysOf(name).description);
     expect(documentOf(await verify('s3:latest'))).toMatchObject({ path: `s3:${good}`, ofThisCluster: true });
-    expectEnd(await verify(`s3:${name}`), 1, `snapshot verify s3:${good} --recovery-file`);
+    expectExit(await verify(`s3:${name}`), 1, `snapshot verify s3:${good} --recovery-file`);
   });
 
   const damages: Record<string, (keys: ReturnType<typeof keysOf>) => Promise<void>> = {
@@ -141,20 +141,20 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
     async (damage) => {
       await damages[damage]!(keysOf(await uploadNewer()));
       const outcome = await cluster.coordinator(['restore', 's3:latest', ...withKey(), '--dry-run']);
-      expectEnd(outcome, 1, `restore s3:${good} --recovery-file`);
+      expectExit(outcome, 1, `restore s3:${good} --recovery-file`);
       expectNoPlaintext();
     },
   );
 
   test('a snapshot of another cluster is used only by name', async () => {
     const name = await uploadNewer({ incarnationId: 'another' });
-    expectEnd(await verify('s3:latest'), 6, `verify s3:${good}`, `verify s3:${name}`);
-    expectEnd(await verify(`s3:${name}`), 0, 'warning:');
+    expectExit(await verify('s3:latest'), 6, `verify s3:${good}`, `verify s3:${name}`);
+    expectExit(await verify(`s3:${name}`), 0, 'warning:');
   });
 
   test('a snapshot with a future date does not become s3:latest', async () => {
     await uploadNewer({ takenAt: '2099-01-01T00:00:00.000Z' });
-    expectEnd(await verify('s3:latest'), 6, `verify s3:${good}`);
+    expectExit(await verify('s3:latest'), 6, `verify s3:${good}`);
   });
 
   test('a missing or wrong key and unsuitable credentials are reported without secrets', async () => {
@@ -164,10 +164,10 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
       verify('s3:latest', '--credentials-file', path('write-only')),
       verify('s3:latest', '--credentials-file', path('wrong')),
     ]);
-    expectEnd(missing, 2, '--recovery-file');
-    expectEnd(wrongKey, 1, recipient);
-    expectEnd(writeOnly, 1, '--credentials-file');
-    expectEnd(wrong, 1, '--credentials-file');
+    expectExit(missing, 2, '--recovery-file');
+    expectExit(wrongKey, 1, recipient);
+    expectExit(writeOnly, 1, '--credentials-file');
+    expectExit(wrong, 1, '--credentials-file');
     expect(wrongKey.stderr + wrong.stderr).not.toMatch(/AGE-SECRET-KEY-1\w|mistyped-secret/);
   });
 
@@ -181,7 +181,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
       'json',
     ]);
     expect(documentOf(outcome, 3)).toMatchObject({ nodes: [{ node: 'etcd0' }], s3: { snapshots: null } });
-    expectEnd(await verify('latest'), 1, 'snapshot verify s3:latest');
+    expectExit(await verify('latest'), 1, 'snapshot verify s3:latest');
   });
 
   test('list shows the agents even if the bucket hangs, and verify times out', async () => {
@@ -194,7 +194,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
       verify('s3:latest'),
     ]);
     expect(documentOf(list, 3)).toMatchObject({ nodes: [{ node: 'etcd0' }], s3: { snapshots: null } });
-    expectEnd(verified, 1);
+    expectExit(verified, 1);
   });
 
   test('a snapshot that exceeds the free space is not downloaded', async () => {
@@ -203,7 +203,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
       Buffer.from(JSON.stringify({ ...JSON.parse(String(bytes)), sizeBytes: 2 ** 50 })),
     );
     front.requests.length = 0;
-    expectEnd(await verify('s3:latest'), 1, `df ${cluster.stateDir}`);
+    expectExit(await verify('s3:latest'), 1, `df ${cluster.stateDir}`);
     expect(front.requests.filter((request) => request.endsWith('.db.age'))).toEqual([]);
   });
 
@@ -216,7 +216,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
     };
     const outcome = await running.ended;
     front.fault = 'none';
-    expectEnd(outcome, 130);
+    expectExit(outcome, 130);
   });
 
   test('verify decrypts a local object with an age identity from the environment', async () => {
@@ -236,8 +236,8 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
     const documented = (name: string) =>
       new RegExp(`^ {4}${name} (--d.*|snapshot.*)$`, 'm').exec(page)![1]!.split(' ');
     const cwd = cluster.dir;
-    expectEnd(await runProgram(ageProgram(), documented('age'), { cwd }), 0);
-    expectEnd(await runProgram(etcdutl, documented('etcdutl'), { cwd }), 0);
+    expectExit(await runProgram(ageProgram(), documented('age'), { cwd }), 0);
+    expectExit(await runProgram(etcdutl, documented('etcdutl'), { cwd }), 0);
     const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`) as [string, string];
     const env = {
       ETCD_LISTEN_CLIENT_URLS: client,
@@ -254,7 +254,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
   });
 
   test('data restore reads its keys from the bucket', async () => {
-    expectEnd(await cluster.etcdctl(['del', '/app/key']), 0);
+    expectExit(await cluster.etcdctl(['del', '/app/key']), 0);
     const args = ['data', 'restore', '/app/', '--from', 's3:latest', ...withKey(), '--yes', '-o', 'json'];
     expect(documentOf(await cluster.coordinator(args))).toMatchObject({
       source: { file: `s3:${good}` },
@@ -264,7 +264,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
   });
 
   test('a killed restore leaves no plaintext, and its rerun does not switch to a newer snapshot', async () => {
-    expectEnd(await cluster.etcdctl(['put', '/app/key', 'overwritten']), 0);
+    expectExit(await cluster.etcdctl(['put', '/app/key', 'overwritten']), 0);
     const restore = (name: string) => ['restore', name, ...withKey(), '--yes', '--confirm', cluster.name];
     const running = cluster.startCoordinator(restore('s3:latest'));
     running.onLine((line) => {
@@ -273,8 +273,8 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
     expect((await running.ended).signal).toBe('SIGKILL');
     expectNoPlaintext();
     await uploadNewer();
-    expectEnd(await cluster.coordinator(restore(path('newer.db'))), 6, 'restore --resume');
-    expectEnd(await cluster.coordinator(['restore', 'undo', '--resume']), 6, 'restore --resume');
+    expectExit(await cluster.coordinator(restore(path('newer.db'))), 6, 'restore --resume');
+    expectExit(await cluster.coordinator(['restore', 'undo', '--resume']), 6, 'restore --resume');
     await cluster.must(restore('s3:latest'));
     expect(await storedValue()).toBe('good');
   });

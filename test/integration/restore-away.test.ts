@@ -7,67 +7,73 @@ import { beforeAll, expect, test } from 'vitest';
 import { describeOutcome, foreignSnapshot, rotatingEtcd, type TestNode, waitFor } from '../support/index.js';
 import { eventLines, newestEvent, repairsOf } from '../worlds/loopback/agent-record.js';
 import { watchKeys } from '../worlds/loopback/etcd-access.js';
-import { RestoreWorld } from '../worlds/loopback/restore-rows.js';
+import { RestoreWorld } from '../worlds/loopback/restore-tests.js';
 
 let world: RestoreWorld;
 let others: readonly TestNode[];
-let away: TestNode;
+let skippedNode: TestNode;
 
 beforeAll(async () => {
   world = await RestoreWorld.start(rotatingEtcd('3.5.30'), ['/registry/pods/a', 'kept/a']);
   others = world.nodes.slice(0, 2);
-  away = world.nodes[2]!;
+  skippedNode = world.nodes[2]!;
   return () => world.healing.close();
 });
 
 test('restore --without skips an unreachable node and bumps the revision for Kubernetes', async () => {
-  away.pauseAgent();
+  skippedNode.pauseAgent();
   const refused = await world.restore();
   expect(refused.code, describeOutcome(refused)).toBe(6);
   expect(refused.stderr).toMatch(/the agent on etcd2 is slow or hung/);
   const outcome = await world.restore('--without', 'etcd2');
   expect(outcome.code, describeOutcome(outcome)).toBe(3);
   expect(outcome.stderr).toMatch(/raised by 10000000\d\d/);
-  await world.healing.whole(30_000, others);
+  await world.healing.waitUntilHealthy(30_000, others);
   const status = await world.healing.status(others[0]!);
   expect(BigInt(status!.revision)).toBeGreaterThan(1_000_000_000n);
-  expect(away.etcdPid(), 'etcd has not been fenced yet').toBeDefined();
+  expect(skippedNode.etcdPid(), 'etcd has not been fenced yet').toBeDefined();
 });
 
 test('the skipped node is fenced when its agent sees its peers, and stays fenced after a restart', async () => {
-  let mark = newestEvent(away);
-  away.resumeAgent();
-  await world.healing.orTold(
-    waitFor('the node to be fenced', () => eventLines(away, mark).includes('done fence stopEtcd'), 30_000),
+  let mark = newestEvent(skippedNode);
+  skippedNode.resumeAgent();
+  await world.healing.withEventsOnFailure(
+    waitFor(
+      'the node to be fenced',
+      () => eventLines(skippedNode, mark).includes('done fence stopEtcd'),
+      30_000,
+    ),
   );
-  expect(away.etcdPids()).toEqual([]);
-  await away.endAgent();
+  expect(skippedNode.etcdPids()).toEqual([]);
+  await skippedNode.terminateAgent();
   for (const node of others) node.pauseAgent();
-  mark = newestEvent(away);
-  await away.startAgent();
+  mark = newestEvent(skippedNode);
+  await skippedNode.startAgent();
   const waits = /^waiting fence a peer reported .*generation \d+.*: waiting for the coordinator$/;
-  await waitFor('the waiting event', () => eventLines(away, mark).some((line) => waits.test(line)));
-  expect(away.etcdPids()).toEqual([]);
+  await waitFor('the waiting event', () => eventLines(skippedNode, mark).some((line) => waits.test(line)));
+  expect(skippedNode.etcdPids()).toEqual([]);
   for (const node of others) node.resumeAgent();
 });
 
 test('after restore --resume, the skipped node quarantines its old data and rejoins', async () => {
-  const repairs = repairsOf(away).length;
+  const repairs = repairsOf(skippedNode).length;
   const outcome = await world.cluster.must(['restore', '--resume']);
   expect(outcome.stdout).toMatch(/etcd2 now has configuration generation/);
-  await world.healing.orTold(waitFor('the repair', () => repairsOf(away).length > repairs, 60_000));
-  expect(repairsOf(away).at(-1)).toMatchObject({ rule: 'rejoinFormer' });
+  await world.healing.withEventsOnFailure(
+    waitFor('the repair', () => repairsOf(skippedNode).length > repairs, 60_000),
+  );
+  expect(repairsOf(skippedNode).at(-1)).toMatchObject({ rule: 'rejoinFormer' });
   await world.settled();
   expect(await world.keys()).toMatch(
     /^\/registry\/pods\/a\nof the snapshot\nchanged\nof the snapshot\nkept\/a\nof the snapshot\n$/,
   );
-  expect(world.aside(away)).toHaveLength(1);
+  expect(world.quarantinedDirs(skippedNode)).toHaveLength(1);
 });
 
 test('an interrupted restore undo resumes and brings back the previous data at a higher revision', async () => {
   const seen = await world.revision();
-  const cut = await world.cutShort(['restore', 'undo', '--yes', '--confirm', 'test'], 'Start etcd');
-  expect(cut.signal).toBe('SIGKILL');
+  const killedUndo = await world.interruptAt(['restore', 'undo', '--yes', '--confirm', 'test'], 'Start etcd');
+  expect(killedUndo.signal).toBe('SIGKILL');
   const outcome = await world.undo();
   expect(outcome.code, describeOutcome(outcome)).toBe(0);
   expect(outcome.stderr).not.toMatch(/moved backward|to roll back/);

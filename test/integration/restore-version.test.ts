@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { type EtcdVersion, etcdArchive, expectEnd, type TestCluster } from '../support/index.js';
+import { type EtcdVersion, etcdArchive, expectExit, type TestCluster } from '../support/index.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
 const [older, newer] = ['3.4.23', '3.5.30'] as const;
@@ -26,17 +26,17 @@ test('a restore returns to the older etcd that the topology names, and its undo 
   const { cluster, nodes } = world;
   const run = (args: readonly string[]) => cluster.must(args, { timeoutMs: 300_000 });
   const expectCluster = async (version: string, value: string) => {
-    await world.whole(60_000);
+    await world.waitUntilHealthy(60_000);
     for (const node of nodes) expect((await world.status(node))?.version).toBe(version);
     expect((await cluster.etcdctl(['get', 'key', '--print-value-only'])).stdout.trim()).toBe(value);
     expect(cluster.record()).toMatchObject({ etcdVersion: version });
   };
   const before = join(cluster.dir, 'before.db');
-  expectEnd(await cluster.etcdctl(['put', 'key', 'before']), 0);
+  expectExit(await cluster.etcdctl(['put', 'key', 'before']), 0);
   cluster.writeTopology(topologies.get(newer)!);
   await run(['apply', '-f', cluster.topologyFile]);
   await run(['upgrade', '--yes', '--snapshot', before]);
-  expectEnd(await cluster.etcdctl(['put', 'key', 'after']), 0);
+  expectExit(await cluster.etcdctl(['put', 'key', 'after']), 0);
 
   cluster.writeTopology(topologies.get(older)!);
   const [apply, dryRun, restore] = documentedCommands({ 'cluster.yaml': cluster.topologyFile, FILE: before });

@@ -1,5 +1,5 @@
 /** A full cluster restore and its undo, with the coordinator killed at every step. */
 import { rotatingEtcd } from '../support/index.js';
-import { tellRestoreRows } from '../worlds/loopback/restore-rows.js';
+import { defineRestoreTests } from '../worlds/loopback/restore-tests.js';
 
-tellRestoreRows(rotatingEtcd('3.4.23'));
+defineRestoreTests(rotatingEtcd('3.4.23'));

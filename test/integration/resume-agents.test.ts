@@ -7,10 +7,10 @@ import {
   bootstrapPhases,
   clusterOf,
   describeOutcome,
-  expectEnd,
-  expectWhole,
+  expectBootstrapped,
+  expectExit,
+  injectFaultAt,
   killAndWait,
-  strikeAt,
   waitFor,
 } from '../support/index.js';
 
@@ -18,16 +18,16 @@ test('killing an agent in each phase gives an error that names it, and a rerun c
   const cluster = await clusterOf(context);
   await cluster.prepare();
   const ids = new Set<string>();
-  let strikes = 0;
+  let faultCount = 0;
   for (const [index, phase] of bootstrapPhases.entries()) {
     const victim = cluster.nodes[index % cluster.nodes.length]!;
-    const { struck, outcome } = await strikeAt(cluster, phase, 'begin', () => victim.endAgent());
-    if (struck) strikes += 1;
+    const { injected, outcome } = await injectFaultAt(cluster, phase, 'begin', () => victim.terminateAgent());
+    if (injected) faultCount += 1;
     // A late fault may have left the next run nothing to do in this phase.
     else expect(outcome.code, `${phase} was not reached\n${describeOutcome(outcome)}`).toBe(0);
     // The node may have finished the phase before the kill.
     if (outcome.code !== 0) {
-      expectEnd(outcome, outcome.code ?? 0, victim.name, 'next:');
+      expectExit(outcome, outcome.code ?? 0, victim.name, 'next:');
       expect([1, 3, 4, 5], describeOutcome(outcome)).toContain(outcome.code);
     }
     expect(outcome.stderr, 'a closed link is noticed without a request timeout').not.toMatch(
@@ -37,35 +37,35 @@ test('killing an agent in each phase gives an error that names it, and a rerun c
     const record = cluster.record();
     if (record !== undefined) ids.add(record.bootstrapId);
   }
-  expect(strikes).toBeGreaterThan(bootstrapPhases.length / 2);
-  const record = await expectWhole(cluster, await cluster.bootstrap());
+  expect(faultCount).toBeGreaterThan(bootstrapPhases.length / 2);
+  const record = await expectBootstrapped(cluster, await cluster.bootstrap());
   expect([...ids]).toEqual([record.bootstrapId]);
 });
 
 test('after all three agents are killed while etcd starts, a rerun completes the same bootstrap', async (context) => {
   const cluster = await clusterOf(context);
   await cluster.prepare();
-  const { struck, outcome } = await strikeAt(cluster, 'Start etcd on ', 'begin', async () => {
-    await Promise.all(cluster.nodes.map((node) => node.endAgent()));
+  const { injected, outcome } = await injectFaultAt(cluster, 'Start etcd on ', 'begin', async () => {
+    await Promise.all(cluster.nodes.map((node) => node.terminateAgent()));
   });
-  expect(struck, describeOutcome(outcome)).toBe(true);
+  expect(injected, describeOutcome(outcome)).toBe(true);
   expect(outcome.code, describeOutcome(outcome)).not.toBe(0);
   const { bootstrapId } = cluster.record()!;
   await cluster.startAgents();
-  expect((await expectWhole(cluster, await cluster.bootstrap())).bootstrapId).toBe(bootstrapId);
+  expect((await expectBootstrapped(cluster, await cluster.bootstrap())).bootstrapId).toBe(bootstrapId);
 });
 
 test('a stopped agent is reported with exit code 5, and a rerun succeeds once it is started', async (context) => {
   const cluster = await clusterOf(context, { nodes: 2 });
   await cluster.must(['init', '-f', cluster.topologyFile]);
-  await cluster.giveTokens();
+  await cluster.installTokens();
   await cluster.nodes[0]!.startAgent();
   const outcome = await cluster.bootstrap();
-  expectEnd(outcome, 5, 'the agent on etcd1 cannot be reached', 'etcd-agent is not running', 'next:');
+  expectExit(outcome, 5, 'the agent on etcd1 cannot be reached', 'etcd-agent is not running', 'next:');
   expect(outcome.stderr).not.toContain('agent on etcd0');
   expect(cluster.record(), 'the bootstrap has not started').toBeUndefined();
   await cluster.nodes[1]!.startAgent();
-  await expectWhole(cluster, await cluster.bootstrap());
+  await expectBootstrapped(cluster, await cluster.bootstrap());
 });
 
 test('an etcd killed right after its first start is restarted, and the bootstrap succeeds', async (context) => {
@@ -73,11 +73,11 @@ test('an etcd killed right after its first start is restarted, and the bootstrap
   await cluster.prepare();
   const victim = cluster.nodes[1]!;
   let first: number | undefined;
-  const { outcome } = await strikeAt(cluster, 'Wait until all members', 'begin', async () => {
+  const { outcome } = await injectFaultAt(cluster, 'Wait until all members', 'begin', async () => {
     first = victim.etcdPid();
     await victim.killEtcd();
   });
-  await expectWhole(cluster, outcome);
+  await expectBootstrapped(cluster, outcome);
   expect(victim.etcdPid()).not.toBe(first);
   expect(victim.agentLog()).toContain('etcd exited; restarting');
 });
@@ -89,10 +89,10 @@ describe.concurrent('a hung agent', () => {
     await cluster.prepare();
     cluster.nodes[1]!.pauseAgent();
     const outcome = await cluster.bootstrap();
-    expectEnd(outcome, 5, 'etcd1', 'next:');
+    expectExit(outcome, 5, 'etcd1', 'next:');
     expect(outcome.stderr).toContain('the handshake timed out after 10000 ms');
     cluster.nodes[1]!.resumeAgent();
-    await expectWhole(cluster, await cluster.bootstrap());
+    await expectBootstrapped(cluster, await cluster.bootstrap());
   });
 
   test.for(['Configure ', 'Check '])(
@@ -101,20 +101,20 @@ describe.concurrent('a hung agent', () => {
     async (phase, context) => {
       const cluster = await clusterOf(context, { nodes: 2 });
       await cluster.prepare();
-      const { struck, outcome } = await strikeAt(cluster, phase, 'begin', () =>
+      const { injected, outcome } = await injectFaultAt(cluster, phase, 'begin', () =>
         cluster.nodes[1]!.pauseAgent(),
       );
-      expect(struck, describeOutcome(outcome)).toBe(true);
+      expect(injected, describeOutcome(outcome)).toBe(true);
       expect(outcome.code, describeOutcome(outcome)).not.toBe(0);
-      expectEnd(outcome, outcome.code ?? 0, 'etcd1', 'next:');
+      expectExit(outcome, outcome.code ?? 0, 'etcd1', 'next:');
       // Either the request times out, or missed pings close the link first.
       expect(outcome.stderr).toMatch(/\w+\.\w+ timed out after \d+ ms|the connection was closed \(code/);
       expect(outcome.signal).toBeNull();
       const node = cluster.nodes[1]!;
       node.resumeAgent();
       const resumed = await cluster.bootstrap();
-      expect(node.agentRuns, node.agentLog()).toBe(true);
-      await expectWhole(cluster, resumed);
+      expect(node.agentIsRunning, node.agentLog()).toBe(true);
+      await expectBootstrapped(cluster, resumed);
     },
   );
 });
@@ -122,11 +122,11 @@ describe.concurrent('a hung agent', () => {
 test('etcd outlives its agent, and the restarted agent adopts the running process', async (context) => {
   const cluster = await clusterOf(context, { nodes: 1 });
   await cluster.prepare();
-  await expectWhole(cluster, await cluster.bootstrap());
+  await expectBootstrapped(cluster, await cluster.bootstrap());
   const node = cluster.nodes[0]!;
   const pid = node.etcdPid()!;
   for (const signal of ['SIGKILL', 'SIGTERM'] as const) {
-    await node.endAgent(signal);
+    await node.terminateAgent(signal);
     expect(node.etcdPids(), `after ${signal} of the agent`).toEqual([pid]);
     expect((await cluster.coordinator(['health'])).code).toBe(0);
     await node.startAgent();
@@ -145,10 +145,10 @@ test('etcd outlives its agent, and the restarted agent adopts the running proces
 test('after etcd and its agent are both killed, the restarted agent starts etcd again', async (context) => {
   const cluster = await clusterOf(context, { nodes: 1 });
   await cluster.prepare();
-  await expectWhole(cluster, await cluster.bootstrap());
+  await expectBootstrapped(cluster, await cluster.bootstrap());
   const node = cluster.nodes[0]!;
   const pid = node.etcdPid()!;
-  await node.endAgent();
+  await node.terminateAgent();
   await killAndWait(pid);
   await node.startAgent();
   await waitFor('health', async () => (await cluster.coordinator(['health'])).code === 0);

@@ -10,11 +10,11 @@ import {
   bootstrapPhases,
   clusterOf,
   describeOutcome,
-  expectEnd,
-  expectWhole,
+  expectBootstrapped,
+  expectExit,
+  injectFaultAt,
   seeded,
   sleep,
-  strikeAt,
   type TestCluster,
   testCluster,
 } from '../support/index.js';
@@ -24,21 +24,21 @@ test('a coordinator killed at the start and end of every phase resumes under the
   const cluster = await clusterOf(context);
   await cluster.prepare();
   const ids = new Set<string>();
-  const struckAt: string[] = [];
+  const killedAt: string[] = [];
   for (const phase of bootstrapPhases) {
     for (const at of ['begin', 'end'] as const) {
-      const { struck, outcome } = await strikeAt(cluster, phase, at, ({ kill }) => kill('SIGKILL'));
+      const { injected, outcome } = await injectFaultAt(cluster, phase, at, ({ kill }) => kill('SIGKILL'));
       // If earlier runs left nothing to do in this phase, the bootstrap completes, which is also valid.
-      if (struck) expect(outcome.signal, describeOutcome(outcome)).toBe('SIGKILL');
-      else expectEnd(outcome, 0);
-      if (struck) struckAt.push(`${phase} ${at}`);
+      if (injected) expect(outcome.signal, describeOutcome(outcome)).toBe('SIGKILL');
+      else expectExit(outcome, 0);
+      if (injected) killedAt.push(`${phase} ${at}`);
       const record = cluster.record();
       if (record !== undefined) ids.add(record.bootstrapId);
     }
   }
   // Enrolment happens only once. Every other phase is repeated until etcd has started.
-  expect(struckAt.length, struckAt.join(', ')).toBeGreaterThanOrEqual(11);
-  const record = await expectWhole(cluster, await cluster.bootstrap());
+  expect(killedAt.length, killedAt.join(', ')).toBeGreaterThanOrEqual(11);
+  const record = await expectBootstrapped(cluster, await cluster.bootstrap());
   expect([...ids]).toEqual([record.bootstrapId]);
 });
 
@@ -51,17 +51,17 @@ describe('a coordinator killed at random times', () => {
   beforeAll(async () => {
     cluster = await testCluster();
     await cluster.must(['init', '-f', cluster.topologyFile]);
-    await cluster.giveTokens();
-    cluster.remember();
+    await cluster.installTokens();
+    cluster.saveDiskState();
     return () => cluster.close();
   });
 
   test.each(seeds)('completes the bootstrap under one ID (seed %i)', async (seed) => {
     const random = seeded(seed);
-    await cluster.goBack();
+    await cluster.restoreDiskState();
     await cluster.startAgents();
     const ids = new Set<string>();
-    const moments: string[] = [];
+    const killTimes: string[] = [];
     for (let kill = 0; kill < 3; kill += 1) {
       // A bootstrap takes about three seconds after half a second of loading; later kills find less to do.
       const afterMs = 400 + Math.round(random() * (kill === 0 ? 3_000 : 1_500));
@@ -69,13 +69,13 @@ describe('a coordinator killed at random times', () => {
       await Promise.race([sleep(afterMs), running.ended]);
       running.kill('SIGKILL');
       const { signal, stderr } = await running.ended;
-      moments.push(`${afterMs} ms, ${signal ?? 'over'}: ${stderr.trim().split('\n').at(-1)}`);
+      killTimes.push(`${afterMs} ms, ${signal ?? 'over'}: ${stderr.trim().split('\n').at(-1)}`);
       const record = cluster.record();
       if (record !== undefined) ids.add(record.bootstrapId);
     }
     const outcome = await cluster.bootstrap();
-    const record = await expectWhole(cluster, outcome).catch((error: Error) => {
-      error.message += `\nkilled at: ${moments.join('; ')}`;
+    const record = await expectBootstrapped(cluster, outcome).catch((error: Error) => {
+      error.message += `\nkilled at: ${killTimes.join('; ')}`;
       throw error;
     });
     expect([...ids].every((id) => id === record.bootstrapId)).toBe(true);
@@ -85,11 +85,11 @@ describe('a coordinator killed at random times', () => {
 test('Ctrl-C exits 130 and says how to resume, and a rerun gives a healthy cluster', async (context) => {
   const cluster = await clusterOf(context, { nodes: 1 });
   await cluster.prepare();
-  const { outcome } = await strikeAt(cluster, 'Issue certificates for ', 'begin', ({ kill }) =>
+  const { outcome } = await injectFaultAt(cluster, 'Issue certificates for ', 'begin', ({ kill }) =>
     kill('SIGINT'),
   );
-  expectEnd(outcome, 130, 'run the same command again');
-  await expectWhole(cluster, await cluster.bootstrap());
+  expectExit(outcome, 130, 'run the same command again');
+  await expectBootstrapped(cluster, await cluster.bootstrap());
   expect(existsSync(join(cluster.nodes[0]!.runDir, 'may-start-empty'))).toBe(false);
 });
 
@@ -98,7 +98,7 @@ test('a second concurrent bootstrap is refused with the PID of the lock holder',
   await cluster.prepare();
   let second: ReturnType<typeof cluster.bootstrap> | undefined;
   let firstPid = 0;
-  const { outcome } = await strikeAt(cluster, 'Enrol', 'begin', async (first) => {
+  const { outcome } = await injectFaultAt(cluster, 'Enrol', 'begin', async (first) => {
     firstPid = first.pid;
     // Suspend the first coordinator until the second has exited.
     first.kill('SIGSTOP');
@@ -106,6 +106,6 @@ test('a second concurrent bootstrap is refused with the PID of the lock holder',
     await second;
     first.kill('SIGCONT');
   });
-  expectEnd(await second!, 6, `process ${firstPid}`, 'another coordinator');
-  await expectWhole(cluster, outcome);
+  expectExit(await second!, 6, `process ${firstPid}`, 'another coordinator');
+  await expectBootstrapped(cluster, outcome);
 });

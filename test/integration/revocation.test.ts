@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import {
   clusterOf,
-  expectEnd,
+  expectExit,
   fingerprint,
   rotatingEtcd,
   runProgram,
@@ -26,7 +26,7 @@ const sealed = (file: string) => [path(file), '--passphrase-file', path('passphr
 beforeAll(async () => {
   cluster = await testCluster(options);
   await cluster.prepare();
-  expectEnd(await cluster.bootstrap(), 0);
+  expectExit(await cluster.bootstrap(), 0);
   writeFileSync(path('passphrase'), 'correct horse battery staple\n');
   return () => cluster.close();
 });
@@ -97,7 +97,7 @@ test.runIf(hasRelease('9bfa68d'))(
   "the previous release's coordinator with an outdated state does not undo a revocation",
   async () => {
     const { coordinator } = await releasedPrograms('9bfa68d');
-    expectEnd(
+    expectExit(
       await runProgram(coordinator, ['--state', path('older'), 'certs', 'revoke', 'other', '--yes']),
       0,
     );
@@ -109,7 +109,7 @@ test.runIf(hasRelease('9bfa68d'))(
 
 test('a removed node loses access with every certificate it had, and can join again', async () => {
   const node = cluster.node('etcd2');
-  const whole = readFileSync(cluster.topologyFile, 'utf8');
+  const fullTopology = readFileSync(cluster.topologyFile, 'utf8');
   // As after an upgrade from a release without the ledger.
   rmSync(join(cluster.stateDir, 'ca', 'ledger.json'));
   const previous = ofNode(node);
@@ -119,9 +119,9 @@ test('a removed node loses access with every certificate it had, and can join ag
   await cluster.must([...removal(cluster, node), '--yes']);
   expect(await accepting(previous, { nodes: cluster.nodes.slice(0, 2) })).toEqual([0, 0, 0, 0, 0, 0]);
 
-  cluster.writeTopology(whole);
+  cluster.writeTopology(fullTopology);
   await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
-  expectEnd(await cluster.bootstrap(), 0);
+  expectExit(await cluster.bootstrap(), 0);
   expect(await accepting([...previous, ...ofNode(node)])).toEqual([0, 0, 0, 0, 0, 0, 3, 3, 3]);
 });
 
@@ -130,8 +130,8 @@ test('the operator gets a new key, also in a copy of the state whose key was rev
   const previous = [operator(path('copy')), operator()];
   const before = fingerprint(cluster.stateDir);
   for (const args of [[], ['app', '--operator']])
-    expectEnd(await cluster.coordinator(['certs', 'revoke', ...args, '--yes']), 2);
-  expectEnd(
+    expectExit(await cluster.coordinator(['certs', 'revoke', ...args, '--yes']), 2);
+  expectExit(
     await cluster.coordinator(['certs', 'revoke', '--operator', '--dry-run']),
     0,
     'nothing was changed',
@@ -153,14 +153,14 @@ test.runIf(hasRelease('9bfa68d'))(
     const { agent } = await releasedPrograms('9bfa68d');
     for (const node of older.nodes) node.agentProgram = agent;
     await older.prepare();
-    expectEnd(await older.bootstrap(), 0);
+    expectExit(await older.bootstrap(), 0);
     const app = await application(older, 'app');
     await older.must(['state', 'export', ...sealed('older-export')]);
     await older.must(['certs', 'revoke', 'app', '--yes']);
     const imported = { stateDir: join(older.dir, 'imported') };
     await older.must(['state', 'import', ...sealed('older-export')], imported);
     await older.must(['restart', 'etcd0', '--yes'], imported);
-    expectEnd(
+    expectExit(
       await older.coordinator(['certs', 'revoke', '--operator', '--yes'], imported),
       6,
       'newer etcd-agent',
@@ -170,7 +170,7 @@ test.runIf(hasRelease('9bfa68d'))(
     // Such an agent does not report its own client certificate.
     rmSync(join(older.stateDir, 'ca', 'ledger.json'));
     const node = older.node('etcd2');
-    expectEnd(await older.coordinator([...removal(older, node), '--yes']), 0, 'keeps access to etcd');
+    expectExit(await older.coordinator([...removal(older, node), '--yes']), 0, 'keeps access to etcd');
     expect(await accepting([app, ...ofNode(node)], { nodes: older.nodes.slice(0, 2) })).toEqual([0, 0, 0, 2]);
   },
 );

@@ -64,7 +64,7 @@ function startApply(text: string, ...flags: string[]) {
 
 async function apply(code: number, text: string, ...flags: string[]) {
   const outcome = await startApply(text, ...flags).ended;
-  expect(outcome.code, `${describeOutcome(outcome)}\n${world.told()}`).toBe(code);
+  expect(outcome.code, `${describeOutcome(outcome)}\n${world.recentEvents()}`).toBe(code);
   return outcome;
 }
 
@@ -95,11 +95,13 @@ describe('three members', () => {
       const running = startApply(original.replace(`peerPort: ${node.ports.peer}`, `peerPort: ${port}`));
       await waitFor('the start at the new port', () => existsSync(reached), 90_000, 5);
       running.kill('SIGKILL');
-      await world.orTold(waitFor('the rollback', () => trialOf(node).stage === 'rolledBack', 60_000));
+      await world.withEventsOnFailure(
+        waitFor('the rollback', () => trialOf(node).stage === 'rolledBack', 60_000),
+      );
       await apply(3, readFileSync(world.cluster.topologyFile, 'utf8'));
     });
     expect((await world.list())!.find(({ name }) => name === node.name)!.peerURLs).toEqual([node.peerURL]);
-    await world.explains(node, 'rolledBack');
+    await world.waitForExplanation(node, 'rolledBack');
     await apply(0, original);
     await world.cluster.must(['status']);
   });
@@ -229,7 +231,7 @@ describe('five members', () => {
     const { cluster } = world;
     const node = world.nodes[2]!;
     await world.round(async () => {
-      await node.endAgent();
+      await node.terminateAgent();
       await node.killEtcd();
       for (const path of [node.stateDir, node.runDir, node.dataDir, node.confDir])
         rmSync(path, { recursive: true });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
   describeOutcome,
-  expectEnd,
+  expectExit,
   kill,
   mountSmall,
   rotatingEtcd,
@@ -49,7 +49,7 @@ describe('a running three-member cluster', () => {
     return environment.find((each) => each.startsWith(`${variable}=`))?.slice(variable.length + 1);
   }
 
-  const everywhere = (variable: string) => world.nodes.map((node) => runsWith(node, variable));
+  const valuesOnMembers = (variable: string) => world.nodes.map((node) => runsWith(node, variable));
 
   test('applies new settings without losing a write, even if interrupted between two members', async () => {
     const leader = await world.leader();
@@ -66,10 +66,10 @@ describe('a running three-member cluster', () => {
         1,
       );
       expect(runsWith(leader, 'ETCD_SNAPSHOT_COUNT'), 'the leader comes last').toBeUndefined();
-      expectEnd(await world.cluster.coordinator(['apply', '-f', file, '--yes']), 0);
+      expectExit(await world.cluster.coordinator(['apply', '-f', file, '--yes']), 0);
     });
-    expect(everywhere('ETCD_SNAPSHOT_COUNT')).toEqual(['5000', '5000', '5000']);
-    expect(everywhere('ETCD_MAX_TXN_OPS')).toEqual(['256', '256', '256']);
+    expect(valuesOnMembers('ETCD_SNAPSHOT_COUNT')).toEqual(['5000', '5000', '5000']);
+    expect(valuesOnMembers('ETCD_MAX_TXN_OPS')).toEqual(['256', '256', '256']);
     expect(await pending()).toEqual([]);
   });
 
@@ -99,7 +99,7 @@ describe('a running three-member cluster', () => {
       stalled.resumeAgent();
       await Promise.all([streams.close(), writer.stop()]);
     }
-    await world.whole(60_000);
+    await world.waitUntilHealthy(60_000);
   });
 
   test('reports planned restarts and rejects invalid etcd options before changing anything', async () => {
@@ -118,7 +118,7 @@ describe('a running three-member cluster', () => {
     await world.cluster.must(['apply', '-f', file, '--no-restart']);
     expect(await pending()).toHaveLength(3);
     await world.cluster.must(['restart', '--pending', '--yes']);
-    expectEnd(await world.cluster.coordinator(['apply', '-f', file, '--dry-run', '--exit-code']), 0);
+    expectExit(await world.cluster.coordinator(['apply', '-f', file, '--dry-run', '--exit-code']), 0);
   });
 
   test('restarts no member if one host has no disk space for the new settings', async ({ skip }) => {
@@ -126,7 +126,7 @@ describe('a running three-member cluster', () => {
     const { stateDir } = second;
     const copyTo = (from: string, to: string) => cpSync(from, to, { recursive: true });
     const kept = join(second.dir, 'kept');
-    await second.endAgent();
+    await second.terminateAgent();
     copyTo(stateDir, kept);
     const disk = mountSmall(stateDir, '8m', skip);
     copyTo(kept, stateDir);
@@ -139,9 +139,9 @@ describe('a running three-member cluster', () => {
     expect(refused.stderr).toMatch(/etcd1 failed: .*ENOSPC[\s\S]*next: +free up disk space/);
     expect(world.cluster.etcdPids()).toEqual(pids);
     disk.empty();
-    expectEnd(await world.cluster.coordinator(['apply', '-f', file, '--yes']), 0);
-    expect(everywhere('ETCD_MAX_REQUEST_BYTES')).toEqual(['3000000', '3000000', '3000000']);
-    await second.endAgent();
+    expectExit(await world.cluster.coordinator(['apply', '-f', file, '--yes']), 0);
+    expect(valuesOnMembers('ETCD_MAX_REQUEST_BYTES')).toEqual(['3000000', '3000000', '3000000']);
+    await second.terminateAgent();
     rmSync(kept, { recursive: true });
     copyTo(stateDir, kept);
     disk.unmount();
@@ -156,15 +156,15 @@ describe('a running three-member cluster', () => {
     const leader = await world.leader();
     const running = cluster.startCoordinator(['restart', '--yes'], { timeoutMs: 180_000 });
     await waitFor('the first restart', () => /Restart etcd\d: done/.test(running.stderr()), 60_000, 5);
-    await leader.endAgent();
+    await leader.terminateAgent();
     await leader.killEtcd();
     const outcome = await running.ended;
     expect(outcome.code, describeOutcome(outcome)).toBe(6);
     expect(outcome.stderr).toMatch(/left to restart: .*etcd\d[\s\S]*next: /);
     for (const node of world.nodes) expect(node.etcdPids()).toHaveLength(node === leader ? 0 : 1);
     await leader.startAgent();
-    await world.whole(60_000);
-    expectEnd(await cluster.coordinator(['restart', '--yes'], { timeoutMs: 180_000 }), 0);
+    await world.waitUntilHealthy(60_000);
+    expectExit(await cluster.coordinator(['restart', '--yes'], { timeoutMs: 180_000 }), 0);
   });
 
   test('restarts the canary first, and refuses a restart while a member is down', async () => {

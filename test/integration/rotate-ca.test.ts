@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readCertificate, splitCertificates } from '@etcd-agent/pki';
 import { beforeAll, expect, test } from 'vitest';
-import { describeOutcome, expectEnd, rotatingEtcd, runProgram, waitFor } from '../support/index.js';
+import { describeOutcome, expectExit, rotatingEtcd, runProgram, waitFor } from '../support/index.js';
 import { expectNoRejections } from '../worlds/loopback/availability.js';
 import { type EtcdCredentials, etcdCredentials } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
@@ -30,7 +30,7 @@ const issuers = () =>
 const isNew = (name: string) => / G\d+$/.test(name);
 
 /** Returns, for each member, whether it accepts a client with these files. */
-async function isTaken(files: string): Promise<boolean[]> {
+async function isAccepted(files: string): Promise<boolean[]> {
   const { cluster, nodes } = world;
   const env = {
     ETCDCTL_API: '3',
@@ -65,20 +65,20 @@ test('clients that trust the old CA, both CAs or only the new CA keep writing du
       Writer.start(cluster, prefix, cluster.nodes, credentials);
     others.push(await start('both/', both), await start('next/', { ...both, ca: next }));
     const outcome = await rotated;
-    expectEnd(outcome, 0);
+    expectExit(outcome, 0);
     expect(outcome.stderr).toMatch(/applications that need new certificates: app\n/);
   });
   for (const writer of others) {
     await writer.waitForWrites(cluster.nodes.length);
     const each = await writer.stop();
     expectNoRejections(each);
-    await world.expectKept(each);
+    await world.expectWritesKept(each);
   }
-  expectEnd(await cluster.coordinator(['status']), 0);
+  expectExit(await cluster.coordinator(['status']), 0);
   // The daily timer has nothing to renew, and no restart is pending.
   expect((await cluster.must(['certs', 'renew', '--due'])).stdout).toContain('no certificate was renewed');
   expect((await cluster.must(['restart', '--pending'])).stdout).toContain('no member has a pending restart');
-  expect(await isTaken(app)).toEqual([true, true, true]);
+  expect(await isAccepted(app)).toEqual([true, true, true]);
 });
 
 test('after --finish, members reject a client that still has a certificate from the old CA', async () => {
@@ -88,19 +88,19 @@ test('after --finish, members reject a client that still has a certificate from 
   const again = await rotate('--stolen');
   expect(again.code, describeOutcome(again)).toBe(6);
   const finished = await rotate('--finish');
-  expectEnd(finished, 0);
+  expectExit(finished, 0);
   await cluster.must(['restart', '--pending', '--yes']);
-  expect(await isTaken(app)).toEqual([false, false, false]);
-  expect(await isTaken(other)).toEqual([true, true, true]);
+  expect(await isAccepted(app)).toEqual([false, false, false]);
+  expect(await isAccepted(other)).toEqual([true, true, true]);
   expect(existsSync(join(cluster.stateDir, 'ca', 'rotation.json'))).toBe(false);
   expect((await rotate('--finish')).code).toBe(6);
-  expectEnd(await cluster.coordinator(['status']), 0);
+  expectExit(await cluster.coordinator(['status']), 0);
 });
 
 test('--stolen resumes after being killed at each step, and members stop trusting the old CAs', async () => {
   const { cluster } = world;
-  const former = join(cluster.dir, 'former');
-  await cluster.must(['certs', 'client', 'former', '--out', former]);
+  const oldClient = join(cluster.dir, 'former');
+  await cluster.must(['certs', 'client', 'former', '--out', oldClient]);
   const steps = ['Issue and test', 'Install the agent', 'Install the etcd', 'Restart '];
   let writer: Writer | undefined;
   await world.expectQuorumDuring(async () => {
@@ -118,14 +118,14 @@ test('--stolen resumes after being killed at each step, and members stop trustin
         // At this point every member presents a certificate from the new CA.
         if (step === 'Install the etcd' && end !== ' ...') writer ??= await Writer.start(cluster, 'stolen/');
       }
-    expectEnd(await rotate('--stolen'), 0);
+    expectExit(await rotate('--stolen'), 0);
   });
   await writer!.waitForWrites(cluster.nodes.length);
   const written = await writer!.stop();
   expectNoRejections(written);
-  await world.expectKept(written);
+  await world.expectWritesKept(written);
   expect(issuers().every((name) => name.endsWith(' G3'))).toBe(true);
-  expect(await isTaken(former)).toEqual([false, false, false]);
-  expectEnd(await cluster.coordinator(['restart', '--pending', '--yes']), 0);
-  expectEnd(await cluster.coordinator(['status']), 0);
+  expect(await isAccepted(oldClient)).toEqual([false, false, false]);
+  expectExit(await cluster.coordinator(['restart', '--pending', '--yes']), 0);
+  expectExit(await cluster.coordinator(['status']), 0);
 });

@@ -14,7 +14,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import {
   clusterOf,
   describeOutcome,
-  expectEnd,
+  expectExit,
   type TestCluster,
   testCluster,
   waitFor,
@@ -156,7 +156,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
     const worker = workerOf(node)!;
     expect(getPriority(worker)).toBeGreaterThanOrEqual(10);
     printed += commandLine(worker) + readFileSync(`/proc/${worker}/environ`, 'utf8');
-    await node.endAgent('SIGTERM');
+    await node.terminateAgent('SIGTERM');
     expect(commandLine(worker)).toBe('');
     expect((await command.ended).code).not.toBe(0);
     expect(await complete()).toEqual(before);
@@ -180,7 +180,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
       failures: [{ kind: 'bucketFull' }],
     });
     expect((await run(['events'])).stdout).toMatch(/"kind": ?"bucketFull"/);
-    await node.endAgent();
+    await node.terminateAgent();
     const path = join(node.stateDir, 'uploads.json');
     const progress = JSON.parse(readFileSync(path, 'utf8'));
     writeFileSync(
@@ -220,7 +220,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
     const twin = await clusterOf(context, { nodes: 1 });
     twin.writeTopology(topologyOf(twin));
     await twin.prepare();
-    expectEnd(await twin.bootstrap(), 6, 'backups/test/owner.json');
+    expectExit(await twin.bootstrap(), 6, 'backups/test/owner.json');
     expect(twin.record()).toBeUndefined();
   });
 
@@ -252,15 +252,15 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
     const added = three.nodes[2]!;
     three.writeTopology(topology);
     await three.must(['apply', '-f', three.topologyFile, '--yes']);
-    await three.giveTokens([added.name]);
+    await three.installTokens([added.name]);
     await added.startAgent();
     await three.must(['bootstrap', '--yes'], { timeoutMs: waitMs });
     expect(existsSync(credentialsOn(added))).toBe(true);
 
-    await added.endAgent();
+    await added.terminateAgent();
     await added.killEtcd();
     for (const path of [added.stateDir, added.dataDir, added.runDir]) rmSync(path, { recursive: true });
-    await added.keepJoinToken((await three.must(['token', added.name, '--replace'])).stdout);
+    await added.installJoinToken((await three.must(['token', added.name, '--replace'])).stdout);
     await added.startAgent();
     await three.must(['bootstrap', '--yes'], { timeoutMs: waitMs });
     await waitFor(
@@ -281,7 +281,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
       waitMs,
     );
     expect(commandLine(worker)).not.toBe('');
-    await added.endAgent();
+    await added.terminateAgent();
     await waitFor('the orphaned worker to exit', () => commandLine(worker) === '');
     await command.ended;
     front.fault = 'none';

@@ -19,10 +19,10 @@ import {
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
 import { powerOff, wipe } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
-import { isRunHere, runScenario } from '../worlds/loopback/run-scenario.js';
+import { runScenario, runsOnLoopback } from '../worlds/loopback/run-scenario.js';
 
 const version = requestedOr('3.5.16');
-const here = scenarios.filter(isRunHere);
+const runnable = scenarios.filter(runsOnLoopback);
 let world: HealingWorld;
 
 beforeAll(async () => {
@@ -31,17 +31,17 @@ beforeAll(async () => {
 });
 
 test('at least twenty scenarios run against real etcd', () => {
-  expect(here.length).toBeGreaterThanOrEqual(20);
+  expect(runnable.length).toBeGreaterThanOrEqual(20);
 });
 
-test.each(here)('$name', (scenario) => runScenario(world, scenario));
+test.each(runnable)('$name', (scenario) => runScenario(world, scenario));
 
 // The remaining tests dismantle the cluster. In etcd 3.5.1 to 3.5.19, the database permanently lists a repaired member
 // as a learner.
 test('recover advises starting two intact repaired members instead of offering a lossy recovery', async () => {
   const [lost, ...intact] = world.nodes;
   for (const node of intact) await world.round(() => wipe(node, 'killed'), { repaired: [node] });
-  if (version === '3.5.16') await world.explains(intact[0]!, 'install etcd 3.5.32 or a later');
+  if (version === '3.5.16') await world.waitForExplanation(intact[0]!, 'install etcd 3.5.32 or a later');
   await Promise.all(world.nodes.map(powerOff));
   await wipe(lost!, 'running');
   for (const node of world.nodes) {
@@ -67,10 +67,10 @@ test.runIf(version === '3.5.16')(
       await node.startAgent();
     };
     await Promise.all(world.nodes.map((node) => start(node, node.etcd)));
-    await world.whole(60_000);
+    await world.waitUntilHealthy(60_000);
     for (const node of world.nodes) {
       await start(node, etcdBinaries('3.5.30').etcd);
-      await world.whole(60_000);
+      await world.waitUntilHealthy(60_000);
       // An entry that is committed to the database is not reapplied at the next start.
       await etcdctl(world.cluster, node, ['put', 'upgraded', node.name]);
       await sleep(500);
@@ -79,7 +79,7 @@ test.runIf(version === '3.5.16')(
     for (const node of world.nodes)
       await waitFor(
         `the stored member list of ${node.name}`,
-        async () => isDeepStrictEqual(await rowsOf(node), voters),
+        async () => isDeepStrictEqual(await storedMembersOf(node), voters),
         90_000,
       );
   },
@@ -87,7 +87,7 @@ test.runIf(version === '3.5.16')(
 );
 
 /** Returns undefined if a concurrent write by etcd makes the file inconsistent. */
-async function rowsOf(node: TestNode): Promise<string[][] | undefined> {
+async function storedMembersOf(node: TestNode): Promise<string[][] | undefined> {
   const bytes = readFileSync(join(node.dataDir, 'member', 'snap', 'db'));
   const backend = await readBackend(async (offset, length) => bytes.subarray(offset, offset + length)).catch(
     () => undefined,

@@ -16,7 +16,7 @@ import { acquireLock } from '@etcd-agent/platform';
 import { beforeAll, expect, test } from 'vitest';
 import {
   describeOutcome,
-  expectEnd,
+  expectExit,
   mountSmall,
   type TestCluster,
   testCluster,
@@ -73,14 +73,14 @@ beforeAll(async () => {
   // No disk has this much free space, so the agent cannot take a snapshot.
   schedule('1h', '900000GiB');
   await cluster.prepare();
-  expectEnd(await cluster.bootstrap(), 0);
-  expectEnd(await cluster.etcdctl(['put', 'key', 'in the snapshot']), 0);
+  expectExit(await cluster.bootstrap(), 0);
+  expectExit(await cluster.etcdctl(['put', 'key', 'in the snapshot']), 0);
   return () => cluster.close();
 });
 
 test('without a snapshot or a directory, fetch fails and creates nothing', async () => {
-  expectEnd(await cluster.coordinator(['snapshot', 'fetch', '--to', target]), 1);
-  expectEnd(await cluster.coordinator(['snapshot', 'fetch', '--to', join(target, 'unmounted')]), 2);
+  expectExit(await cluster.coordinator(['snapshot', 'fetch', '--to', target]), 1);
+  expectExit(await cluster.coordinator(['snapshot', 'fetch', '--to', join(target, 'unmounted')]), 2);
   expect(readdirSync(target)).toEqual([]);
 });
 
@@ -88,7 +88,7 @@ test('status is degraded if no snapshot has succeeded after the grace period', a
   expect(await json(['status'])).toMatchObject({ snapshots: { newest: null, overdue: false } });
   endGrace();
   const outcome = await cluster.coordinator(['status', '-o', 'json']);
-  expectEnd(outcome, 3);
+  expectExit(outcome, 3);
   expect(JSON.parse(outcome.stdout)).toMatchObject({ snapshots: { newest: null, overdue: true } });
   expect(outcome.stderr).toMatch(/next: .* snapshot list/);
 });
@@ -155,9 +155,9 @@ test('concurrent fetches into one directory all succeed', async () => {
 });
 
 test('data restore reads the latest snapshot, and suggests a command that names it', async () => {
-  expectEnd(await cluster.etcdctl(['del', 'key']), 0);
+  expectExit(await cluster.etcdctl(['del', 'key']), 0);
   const outcome = await cluster.coordinator(['data', 'restore', 'key', '--from', 'latest', '--dry-run']);
-  expectEnd(outcome, 0);
+  expectExit(outcome, 0);
   const name = `etcd0:${stored.name}`;
   expect(outcome.stderr).toContain(`data restore key --from ${name}`);
   expect(await json(['data', 'restore', 'key', '--from', name, '--yes'])).toMatchObject({
@@ -181,7 +181,7 @@ test('if the newest snapshot on the agents is damaged, fetch uses an older one a
   const before = readdirSync(target);
   expect(await fetch(3, '--keep', '1')).toMatchObject({ file, skipped: [{ name }], pruned: [] });
   expect(readdirSync(target)).toEqual(before);
-  expectEnd(await cluster.coordinator(['restore', 'latest', '--dry-run']), 1);
+  expectExit(await cluster.coordinator(['restore', 'latest', '--dry-run']), 1);
   rmSync(join(agentDir, name));
 });
 
@@ -201,7 +201,7 @@ test('a full directory keeps its older copies', async (context) => {
     copyFileSync(file, join(disk.path, older));
     disk.fill();
     symlinkSync(disk.path, join(cluster.dir, 'link'));
-    expectEnd(
+    expectExit(
       await cluster.coordinator(['snapshot', 'fetch', '--to', join(cluster.dir, 'link'), '--keep', '1']),
       1,
     );
@@ -217,13 +217,13 @@ test('verify accepts the name of a stored snapshot, but prefers a local file', a
       path: `etcd0:${stored.name}`,
       sha256: stored.sha256,
     });
-  expectEnd(await cluster.coordinator(['snapshot', 'verify', 'absent.snapshot.db']), 2);
+  expectExit(await cluster.coordinator(['snapshot', 'verify', 'absent.snapshot.db']), 2);
   writeFileSync(join(target, 'latest'), 'not a snapshot');
-  expectEnd(await cluster.coordinator(['snapshot', 'verify', 'latest'], { cwd: target }), 1);
+  expectExit(await cluster.coordinator(['snapshot', 'verify', 'latest'], { cwd: target }), 1);
 });
 
 test('fetch works while etcd hangs, and restore latest brings the data back', async () => {
-  expectEnd(await cluster.etcdctl(['put', 'key', 'overwritten']), 0);
+  expectExit(await cluster.etcdctl(['put', 'key', 'overwritten']), 0);
   await cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'test']);
   const pid = cluster.etcdPids().etcd0!;
   process.kill(pid, 'SIGSTOP');
@@ -241,7 +241,11 @@ test('until a snapshot follows the restore, status is degraded, latest is refuse
   expect(await json(['status'], 3)).toMatchObject({
     snapshots: { newest: null, overdue: true, noneSinceRestore: true },
   });
-  expectEnd(await cluster.coordinator(['restore', 'latest', '--dry-run']), 6, `restore etcd0:${stored.name}`);
+  expectExit(
+    await cluster.coordinator(['restore', 'latest', '--dry-run']),
+    6,
+    `restore etcd0:${stored.name}`,
+  );
   expect(await fetch(3)).toMatchObject({ predatesRestore: true });
   schedule('1h', '0');
   await cluster.must(['apply', '-f', cluster.topologyFile]);
@@ -253,8 +257,12 @@ test('restore undo rejects the options of restore, and --resume starts no undo',
   const undo = (...more: string[]) =>
     cluster.coordinator(['restore', 'undo', ...more, '--yes', '--confirm', cluster.name]);
   const { bootstrapId } = cluster.record()!;
-  expectEnd(await undo('--bump-revision', '5', '--skip-hash-check'), 2, '--bump-revision, --skip-hash-check');
-  expectEnd(await undo('--resume'), 0);
+  expectExit(
+    await undo('--bump-revision', '5', '--skip-hash-check'),
+    2,
+    '--bump-revision, --skip-hash-check',
+  );
+  expectExit(await undo('--resume'), 0);
   expect(cluster.record()!.bootstrapId).toBe(bootstrapId);
 });
 
@@ -262,6 +270,6 @@ test('restore undo does not advise bringing back a host whose agent is only slow
   cluster.nodes[0]!.pauseAgent();
   const outcome = await cluster.coordinator(['restore', 'undo', '--dry-run']);
   cluster.nodes[0]!.resumeAgent();
-  expectEnd(outcome, 6, 'slow or hung', 'on etcd0: systemctl status etcd-agent');
+  expectExit(outcome, 6, 'slow or hung', 'on etcd0: systemctl status etcd-agent');
   expect(outcome.stderr).not.toContain('bring etcd0 back');
 });

@@ -7,15 +7,15 @@ import { join } from 'node:path';
 import { acquireLock, PartialFile } from '@etcd-agent/platform';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
+  defaultEtcdVersion,
   describeOutcome,
   etcdBinaries,
-  expectEnd,
+  expectExit,
   mountSmall,
   runProgram,
   type SmallDisk,
   type TestCluster,
   testCluster,
-  usualVersion,
   waitFor,
   workspace,
 } from '../support/index.js';
@@ -34,7 +34,7 @@ const keptIn = workspace('snapshots');
 describe.each([
   { version: '3.3.25', nodes: 1 },
   { version: '3.4.23', nodes: 1 },
-  { version: usualVersion, nodes: 3 },
+  { version: defaultEtcdVersion, nodes: 3 },
 ] as const)('with etcd $version on $nodes nodes', ({ version, nodes }) => {
   let saving: Saving;
   let file: string;
@@ -50,7 +50,7 @@ describe.each([
   beforeAll(async () => {
     const cluster = await testCluster({ version, nodes });
     await cluster.prepare();
-    expectEnd(await cluster.bootstrap(), 0);
+    expectExit(await cluster.bootstrap(), 0);
     saving = { cluster, dir: cluster.dir };
     for (let each = 0; each < 5; each += 1) await put(`/k/${each % 3}`, `value ${each}`);
     await cluster.etcdctl(['del', '/k/1']);
@@ -107,22 +107,22 @@ describe.each([
   test.runIf(nodes === 3)('save does not overwrite an existing file', async () => {
     const before = readFileSync(file);
     const refused = await saving.cluster.coordinator(['snapshot', 'save', file]);
-    expectEnd(refused, 6);
+    expectExit(refused, 6);
     expect(refused.stderr).toMatch(/already exists/);
     expect(readFileSync(file)).toEqual(before);
   });
 
   test.runIf(nodes === 3)('verify rejects an altered or truncated snapshot', async () => {
-    const whole = readFileSync(file);
-    const flipped = Buffer.from(whole);
-    flipped[whole.length >> 1]! ^= 1;
+    const intact = readFileSync(file);
+    const flipped = Buffer.from(intact);
+    flipped[intact.length >> 1]! ^= 1;
     for (const [name, bytes] of [
       ['flipped.db', flipped],
-      ['torn.db', whole.subarray(0, whole.length - 7)],
+      ['torn.db', intact.subarray(0, intact.length - 7)],
     ] as const) {
       writeFileSync(named(name), bytes);
       const outcome = await saving.cluster.coordinator(['snapshot', 'verify', named(name)]);
-      expectEnd(outcome, 1);
+      expectExit(outcome, 1);
       expect(outcome.stderr, name).toMatch(/not a valid snapshot[\s\S]*checksum does not match/);
     }
   });
@@ -130,7 +130,7 @@ describe.each([
   test.runIf(nodes === 3)('verify accepts a database copy without a checksum, with a warning', async () => {
     writeFileSync(named('copy.db'), readFileSync(file).subarray(0, -32));
     const outcome = await saving.cluster.coordinator(['snapshot', 'verify', named('copy.db')]);
-    expectEnd(outcome, 0);
+    expectExit(outcome, 0);
     expect(outcome.stderr).toMatch(/it has no checksum/);
   });
 
@@ -149,7 +149,7 @@ describe.each([
       ['user', 'grant-role', 'root', 'root'],
       ['auth', 'enable'],
     ])
-      expectEnd(await cluster.etcdctl(args), 0);
+      expectExit(await cluster.etcdctl(args), 0);
     try {
       const saved = await json(['snapshot', 'save', named('auth.db'), '--verify']);
       expect(saved).toMatchObject({
@@ -157,7 +157,7 @@ describe.each([
         verified: { content: { revision: saved.revision } },
       });
     } finally {
-      expectEnd(await cluster.etcdctl(['auth', 'disable']), 0);
+      expectExit(await cluster.etcdctl(['auth', 'disable']), 0);
     }
   });
 
@@ -209,9 +209,9 @@ describe.each([
       );
       const verified = await json(['snapshot', 'verify', `${kept!.node}:${kept!.name}`]);
       expect(verified).toMatchObject({ sha256: kept!.sha256, origin: 'scheduled', on: kept!.node });
-      const told = (await cluster.must(['events'])).stdout;
-      expect(told).toMatch(/take a snapshot: no snapshot exists yet/);
-      expect(told).toMatch(/revision \d+, \d+ keys/);
+      const eventsOutput = (await cluster.must(['events'])).stdout;
+      expect(eventsOutput).toMatch(/take a snapshot: no snapshot exists yet/);
+      expect(eventsOutput).toMatch(/revision \d+, \d+ keys/);
     },
   );
 
@@ -221,7 +221,7 @@ describe.each([
       const lock = await acquireLock(join(saving.cluster.stateDir, 'lock'), 'another command');
       try {
         const outcome = await saving.cluster.coordinator(['snapshot', 'save', named('unlisted.db')]);
-        expectEnd(outcome, 0);
+        expectExit(outcome, 0);
         expect(outcome.stderr).toMatch(/saved but will not appear in .* snapshot list: another coordinator/);
         expect(existsSync(named('unlisted.db'))).toBe(true);
       } finally {
@@ -235,7 +235,7 @@ describe.each([
     try {
       disk.fill();
       const outcome = await saving.cluster.coordinator(['snapshot', 'save', join(disk.path, 'x.db')]);
-      expectEnd(outcome, 1);
+      expectExit(outcome, 1);
       expect(outcome.stderr).toMatch(/(only \d+ bytes are free|no disk space left) in \S+/);
       expect(readdirSync(disk.path)).toEqual(['filler']);
     } finally {

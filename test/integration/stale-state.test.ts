@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { pasteNext } from '../support/advice.js';
 import {
-  expectEnd,
+  expectExit,
   fingerprint,
   freePorts,
   type TestCluster,
@@ -23,16 +23,16 @@ const apply = () => ['apply', '-f', cluster.topologyFile, '--yes'];
 beforeAll(async () => {
   cluster = await testCluster({ version: '3.5.30', healing: '{ watch: 1s }' });
   await cluster.prepare(2);
-  expectEnd(await cluster.bootstrap(), 0);
+  expectExit(await cluster.bootstrap(), 0);
   writeFileSync(path('passphrase'), 'correct horse battery staple\n');
   await cluster.must(['state', 'export', ...sealed()]);
   cpSync(cluster.stateDir, path('copy'), { recursive: true });
 
   cluster.writeTopology(cluster.topologyText(undefined, '{ watch: 1s, hang: 45s }'));
   await cluster.coordinator(apply());
-  await cluster.giveTokens(['etcd2']);
+  await cluster.installTokens(['etcd2']);
   await cluster.startAgents();
-  expectEnd(await cluster.bootstrap(), 0);
+  expectExit(await cluster.bootstrap(), 0);
 });
 
 test('status reports a killed apply, but not a running one, until its advice is followed', async () => {
@@ -50,14 +50,14 @@ test('status reports a killed apply, but not a running one, until its advice is 
 
   const status = await cluster.coordinator(['status']);
   expect(status.stdout).toContain('unfinished change: apply');
-  expectEnd(await pasteNext(status, '--yes'), 0);
+  expectExit(await pasteNext(status, '--yes'), 0);
   expect((await cluster.must(['status'])).stderr).not.toContain('next:');
 });
 
 test('following the advice also clears it if the command was killed after its last step', async () => {
   const log = join(cluster.stateDir, 'audit.jsonl');
   writeFileSync(log, readFileSync(log, 'utf8').replace(/.*"ended".*\n$/, ''));
-  expectEnd(await pasteNext(await cluster.must(['status'])), 0);
+  expectExit(await pasteNext(await cluster.must(['status'])), 0);
   expect((await cluster.must(['status'])).stderr).not.toContain('next:');
 });
 
@@ -80,7 +80,7 @@ test('commands refuse to plan from a stale state', async () => {
 
 test('status reports a stale state, and the printed command refreshes ports, settings and nodes', async () => {
   const status = await on('copy', 'status');
-  expectEnd(status, 3);
+  expectExit(status, 3);
   expect(status.stdout).toContain('state directory is stale');
   expect(status.stdout.match(/ healthy /g)).toHaveLength(3);
   expect(status.stdout + status.stderr).not.toMatch(/NO QUORUM|recover/);
@@ -90,19 +90,19 @@ test('status reports a stale state, and the printed command refreshes ports, set
     'etcd.snapshotCount: null -> 5000',
   );
   expect(fingerprint(path('copy'))).toEqual(before);
-  expectEnd(await pasteNext(status), 0);
+  expectExit(await pasteNext(status), 0);
   await expectCurrent('copy');
 });
 
 test('an import catches up with a restore, and later with an added node whose agent was down', async () => {
   await cluster.must(['restore', path('snapshot.db'), '--yes', '--confirm', cluster.name]);
-  await cluster.node('etcd2').endAgent();
+  await cluster.node('etcd2').terminateAgent();
   const imported = await on('imported', 'state', 'import', ...sealed());
-  expectEnd(imported, 5, 'etcd2');
+  expectExit(imported, 5, 'etcd2');
   await cluster.startAgents();
-  expectEnd(await pasteNext(imported), 0);
+  expectExit(await pasteNext(imported), 0);
   await expectCurrent('imported');
-  expectEnd(await on('imported', 'restart', 'etcd2', '--yes'), 0);
+  expectExit(await on('imported', 'restart', 'etcd2', '--yes'), 0);
 });
 
 test('if no agent is left at a stored address, refresh finds them through a topology file', async () => {
@@ -112,8 +112,8 @@ test('if no agent is left at a stored address, refresh finds them through a topo
     stored,
     readFileSync(stored, 'utf8').replace(/agentPort: \d+/g, () => `agentPort: ${ports.pop()}`),
   );
-  expectEnd(await on('copy', 'state', 'refresh'), 5, 'add -f');
-  expectEnd(await on('copy', 'state', 'refresh', '-f', cluster.topologyFile), 0);
+  expectExit(await on('copy', 'state', 'refresh'), 5, 'add -f');
+  expectExit(await on('copy', 'state', 'refresh', '-f', cluster.topologyFile), 0);
   await expectCurrent('copy');
 });
 
@@ -121,7 +121,7 @@ async function expectCurrent(state: string): Promise<void> {
   const { generation, clusterId, members } = cluster.record()!;
   expect(cluster.record(path(state))).toMatchObject({ generation, clusterId, members });
   const status = await on(state, 'status');
-  expectEnd(status, 0);
+  expectExit(status, 0);
   expect(status.stderr).not.toContain('next:');
-  expectEnd(await on(state, ...apply(), '--dry-run', '--exit-code'), 0);
+  expectExit(await on(state, ...apply(), '--dry-run', '--exit-code'), 0);
 }

@@ -2,14 +2,14 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { clusterOf, expectEnd, rotatingEtcd, waitFor } from '../support/index.js';
+import { clusterOf, expectExit, rotatingEtcd, waitFor } from '../support/index.js';
 
 test('status leaves the revision unchanged, and is degraded if a member serves reads but rejects writes', async (context) => {
   const cluster = await clusterOf(context, { nodes: 1, version: rotatingEtcd('3.5.30') });
   const node = cluster.node('etcd0');
   await cluster.prepare();
-  expectEnd(await cluster.bootstrap(), 0);
-  expectEnd(await cluster.etcdctl(['put', '/etcd-agent/write-probe'.padEnd(100, '-'), 'kept']), 0);
+  expectExit(await cluster.bootstrap(), 0);
+  expectExit(await cluster.etcdctl(['put', '/etcd-agent/write-probe'.padEnd(100, '-'), 'kept']), 0);
   const everything = async () => (await cluster.etcdctl(['get', '', '--prefix', '-w', 'json'])).stdout;
   const before = await everything();
   await cluster.must(['status']);
@@ -25,7 +25,7 @@ test('status leaves the revision unchanged, and is degraded if a member serves r
   await cluster.startAgents();
   await waitFor('a read', async () => (await cluster.coordinator(['health'])).code === 0, 60_000, 500);
   const status = await cluster.coordinator(['status']);
-  expectEnd(status, 3, 'etcd.maxRequestBytes');
+  expectExit(status, 3, 'etcd.maxRequestBytes');
   expect(status.stdout).toMatch(/etcd0: writes fail: .*request is too large/);
 
   // The repair needs no lock, which would be a write too.
@@ -33,7 +33,7 @@ test('status leaves the revision unchanged, and is degraded if a member serves r
   const good = readFileSync(stored, 'utf8');
   writeFileSync(stored, good.replace('etcd: {', '$& maxRequestBytes: 128,'));
   cluster.writeTopology(good.replace('etcd: {', '$& maxRequestBytes: 128, snapshotCount: 5000,'));
-  expectEnd(
+  expectExit(
     await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--dry-run']),
     0,
     'not tested in advance',

@@ -7,7 +7,7 @@ import { expect, type TestContext, test } from 'vitest';
 import { pasteNext } from '../support/advice.js';
 import {
   clusterOf,
-  expectEnd,
+  expectExit,
   type Outcome,
   type TestCluster,
   type TestNode,
@@ -21,7 +21,7 @@ async function started(context: TestContext, nodes = 1): Promise<TestCluster> {
     healing: '{ watch: 1s, removed: 2s }',
   });
   await cluster.prepare();
-  expectEnd(await cluster.bootstrap(), 0);
+  expectExit(await cluster.bootstrap(), 0);
   return cluster;
 }
 
@@ -62,7 +62,7 @@ async function followEnrolment(cluster: TestCluster, node: TestNode, { stderr }:
   const [, token, name, enrol, last] = steps.exec(stderr)!;
   const file = join(cluster.dir, name!);
   writeFileSync(file, (await cluster.must(token!.split(' '))).stdout);
-  expectEnd(await node.agentCommand([...enrol!.split(' '), file]), 0);
+  expectExit(await node.agentCommand([...enrol!.split(' '), file]), 0);
   await cluster.must([last!, '--yes']);
   await healthy(cluster);
 }
@@ -82,12 +82,12 @@ test('a TLS failure is not reported as lost quorum', async (context) => {
   ];
   for (const command of [...commands, 'data list', `snapshot save ${cluster.dir}`]) {
     const outcome = await cluster.coordinator(command.split(' '));
-    expectEnd(outcome, 7);
+    expectExit(outcome, 7);
     expect(output(outcome)).not.toMatch(/NO QUORUM|(coordinator|--state \S+) recover/);
   }
 
   await expire(cluster, join(node.stateDir, 'certificates', 'etcd.pem'), join(node.confDir, 'etcd.pem'));
-  await node.endAgent();
+  await node.terminateAgent();
   await node.startAgent();
   const isBlind = async () => (await cluster.coordinator(['heal', 'status'])).stdout.includes('quorumLost');
   await waitFor('the agent to fail its reads', isBlind, 60_000, 500);
@@ -96,10 +96,10 @@ test('a TLS failure is not reported as lost quorum', async (context) => {
       /(coordinator|--state \S+) recover/,
     );
   const status = await cluster.coordinator(['status']);
-  expectEnd(status, 7);
+  expectExit(status, 7);
   expect(status.stdout).toContain('etcd0: TLS failure: certificate has expired');
   expect(status.stderr.match(/next:/g)).toHaveLength(1);
-  expectEnd(await pasteNext(status), 0);
+  expectExit(await pasteNext(status), 0);
   await healthy(cluster);
 });
 
@@ -108,7 +108,7 @@ test('an expired agent CA is renewed, and the agent is enrolled again', async (c
   const node = cluster.nodes[0]!;
   const { certificate: agentCa } = await expiredAuthority(cluster, 'agent-ca');
   writeFileSync(join(cluster.stateDir, 'ca', 'agent-ca.pem'), agentCa);
-  await node.endAgent();
+  await node.terminateAgent();
   const identity = JSON.parse(node.read('agent', 'identity.json')!) as object;
   writeFileSync(join(node.stateDir, 'identity.json'), JSON.stringify({ ...identity, agentCa }));
   await node.startAgent();
@@ -122,13 +122,13 @@ test('a host that missed a rotation, or only its last step, is brought up to dat
   const sealed = [join(cluster.dir, 'export'), '--passphrase-file', passphrase];
   writeFileSync(passphrase, 'correct horse battery staple\n');
   await cluster.must(['state', 'export', ...sealed]);
-  await missedAll.endAgent();
+  await missedAll.terminateAgent();
   await missedAll.killEtcd();
   await cluster.must(['member', 'remove', missedAll.name, '--yes']);
   await cluster.must(['certs', 'rotate-ca', '--yes']);
   await cluster.must(['member', 'remove', missedFinish.name, '--yes']);
-  await missedFinish.endAgent();
-  expectEnd(await pasteNext(await cluster.must(['status']), '--yes'), 0);
+  await missedFinish.terminateAgent();
+  expectExit(await pasteNext(await cluster.must(['status']), '--yes'), 0);
 
   const stateDir = join(cluster.dir, 'imported');
   for (const command of [['state', 'import', ...sealed], ['status']]) {
@@ -141,7 +141,7 @@ test('a host that missed a rotation, or only its last step, is brought up to dat
     ['client', 'app', '--out', join(cluster.dir, 'app')],
     ['revoke', '--operator', '--yes'],
   ])
-    expectEnd(await cluster.coordinator(['certs', ...command], { stateDir }), 6);
+    expectExit(await cluster.coordinator(['certs', ...command], { stateDir }), 6);
 
   await cluster.startAgents();
   // An agent that has just started declines the request, and rejoins by itself a moment later.
@@ -151,8 +151,8 @@ test('a host that missed a rotation, or only its last step, is brought up to dat
   const stale = await cluster.coordinator(['status']);
   expect(stale.code).toBe(3);
   expect(stale.stdout).toMatch(/etcd1: outdated CA bundle: .*etcd CA/);
-  expectEnd(await pasteNext(stale), 0);
-  expectEnd(await pasteNext(await cluster.must(['status']), '--yes'), 0);
+  expectExit(await pasteNext(stale), 0);
+  expectExit(await pasteNext(await cluster.must(['status']), '--yes'), 0);
   expect(output(await cluster.must(['status']))).not.toMatch(
     /outdated CA bundle|certs renew|--pending| recover/,
   );

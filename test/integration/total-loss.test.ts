@@ -23,8 +23,8 @@ import { createAuthority } from '@etcd-agent/pki';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   describeOutcome,
-  expectEnd,
-  expectWhole,
+  expectBootstrapped,
+  expectExit,
   type Outcome,
   runProgram,
   type TestCluster,
@@ -129,23 +129,23 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
 
     test('backup init writes one private recovery file outside the state, and never replaces it', async () => {
       const init = (file: string) => old.coordinator(['backup', 'init', '--recovery-file', file]);
-      expectEnd(await init(join(old.stateDir, 'ca', 'recovery')), 2);
-      expectEnd(await init(join(safe, 's3.ini')), 6);
-      expectEnd(await init(recoveryFile), 0);
+      expectExit(await init(join(old.stateDir, 'ca', 'recovery')), 2);
+      expectExit(await init(join(safe, 's3.ini')), 6);
+      expectExit(await init(recoveryFile), 0);
       const text = readFileSync(recoveryFile, 'utf8');
       expect(statSync(recoveryFile).mode & 0o777).toBe(0o600);
       expect(readFileSync(join(old.stateDir, 'backup-key.json'), 'utf8')).not.toContain('AGE-SECRET-KEY');
-      expectEnd(await init(join(safe, 'second')), 6);
+      expectExit(await init(join(safe, 'second')), 6);
       expect(existsSync(join(safe, 'second'))).toBe(false);
       expect(readFileSync(recoveryFile, 'utf8')).toBe(text);
       expect(await stateBackups()).toHaveLength(1);
     });
 
     test('a change is backed up; a failed upload does not fail it, and the timer command retries', async () => {
-      expectEnd(await old.bootstrap(), 0);
+      expectExit(await old.bootstrap(), 0);
       expect(await stateBackups()).toHaveLength(2);
       front.fault = 'full';
-      expectEnd(await issue(old, 'app'), 0, 'backup state');
+      expectExit(await issue(old, 'app'), 0, 'backup state');
       front.fault = 'none';
       expect(await json(old, 'status')).toMatchObject({
         stateBackup: { state: 'pending', error: expect.any(String) },
@@ -157,7 +157,7 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
 
     test('a hanging bucket delays a command only briefly', async () => {
       front.fault = 'hang';
-      expectEnd(await issue(old, 'late'), 0, 'backup state');
+      expectExit(await issue(old, 'late'), 0, 'backup state');
       front.fault = 'none';
       await old.must(['backup', 'state']);
       expect(await json(old, 'status')).toMatchObject({ stateBackup: { state: 'current', error: null } });
@@ -169,7 +169,7 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       await bucket.put(planted, await bucket.get(real[0]!, 1e7));
       const stateDir = join(safe, 'refused');
       const outcome = await old.coordinator(['state', 'import', 's3:latest', ...keys], { stateDir });
-      expectEnd(outcome, 7, `state import s3:${real.at(-1)!.split('/').at(-1)}`);
+      expectExit(outcome, 7, `state import s3:${real.at(-1)!.split('/').at(-1)}`);
       expect(existsSync(stateDir)).toBe(false);
       await bucket.delete(planted);
     });
@@ -183,7 +183,7 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       renameSync(rotated, recoveryFile);
       expect(await unconfigured()).toHaveLength(old.nodes.length);
       await old.must(['snapshot', 'upload']);
-      expectEnd(await old.coordinator(['backup', 'verify', ...keys]), 3, 'apply -f');
+      expectExit(await old.coordinator(['backup', 'verify', ...keys]), 3, 'apply -f');
       await old.must(['apply', '-f', old.topologyFile]);
       expect(await unconfigured()).toEqual([]);
     });
@@ -194,19 +194,24 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       const latestHas = async (text: string) =>
         (await old.coordinator(['data', 'restore', text, '--from', 's3:latest', ...keys, '--dry-run']))
           .code === 0;
-      expectEnd(await old.etcdctl(['put', 'intact', 'value']), 0);
+      expectExit(await old.etcdctl(['put', 'intact', 'value']), 0);
       await old.must(['snapshot', 'save', good]);
-      expectEnd(await old.etcdctl(['del', 'intact']), 0);
-      expectEnd(await old.etcdctl(['put', 'damaged', 'value']), 0);
+      expectExit(await old.etcdctl(['del', 'intact']), 0);
+      expectExit(await old.etcdctl(['put', 'damaged', 'value']), 0);
       await old.must(['snapshot', 'upload']);
 
       front.fault = ({ method, url }) => (method === 'PUT' && url?.includes('/snapshots/') ? 'full' : 'none');
       await old.must(['restore', good, ...confirmed]);
       const status = await old.coordinator(['status']);
-      expectEnd(status, 3);
+      expectExit(status, 3);
       expect(status.stdout).toMatch(/^uploads: .*none since the last restore/m);
-      expectEnd(await old.coordinator(['backup', 'verify', ...keys]), 3, 'discarded data', 'snapshot upload');
-      expectEnd(await verifyLatest(), 6, 'discarded data', 'snapshot verify s3:2');
+      expectExit(
+        await old.coordinator(['backup', 'verify', ...keys]),
+        3,
+        'discarded data',
+        'snapshot upload',
+      );
+      expectExit(await verifyLatest(), 6, 'discarded data', 'snapshot verify s3:2');
       front.fault = 'none';
       await untilHealthy(old);
       expect([await latestHas('intact'), await latestHas('damaged')]).toEqual([true, false]);
@@ -217,12 +222,12 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
     }, 420_000);
 
     test('the documented procedure rebuilds the cluster, and the application keeps its certificate', async () => {
-      expectEnd(await old.coordinator(['rebuild', ...confirmed]), 6);
-      expectEnd(await old.etcdctl(['put', 'key', 'before the loss']), 0);
+      expectExit(await old.coordinator(['rebuild', ...confirmed]), 6);
+      expectExit(await old.etcdctl(['put', 'key', 'before the loss']), 0);
       if (auth) {
         for (const user of ['root', 'app', 'late']) {
-          expectEnd(await old.etcdctl(['user', 'add', `${user}:secret`]), 0);
-          expectEnd(await old.etcdctl(['user', 'grant-role', user, 'root']), 0);
+          expectExit(await old.etcdctl(['user', 'add', `${user}:secret`]), 0);
+          expectExit(await old.etcdctl(['user', 'grant-role', user, 'root']), 0);
         }
         await old.must(['auth', 'enable', '--yes']);
       }
@@ -253,8 +258,8 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
         return outcome;
       };
 
-      expectEnd(await fresh.coordinator(['status']), 2, 'state import s3:latest');
-      expectEnd(await next(5), 5, ' rebuild');
+      expectExit(await fresh.coordinator(['status']), 2, 'state import s3:latest');
+      expectExit(await next(5), 5, ' rebuild');
       expect((await fresh.coordinator(['status'])).stdout).not.toContain('none yet');
       expect(JSON.parse((await next(0, ...confirmed, '-o', 'json')).stdout).missingFiles).toHaveLength(3);
       expect((await fresh.coordinator(['status'])).stderr).toContain('#undo-a-rebuild');
@@ -269,16 +274,16 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
           .replace(join(old.dir, 's3-ca.pem'), join(safe, 's3-ca.pem')),
       );
       expect((await next(0)).stderr).toMatch(/^next: .* install --package/m);
-      expectEnd(await fresh.coordinator(['restore', 's3:latest', ...keys, ...confirmed]), 1, ' bootstrap');
+      expectExit(await fresh.coordinator(['restore', 's3:latest', ...keys, ...confirmed]), 1, ' bootstrap');
       // These hosts have no ssh, so they get join tokens instead.
       expect(remaining.shift()).toMatch(/^install /);
-      await fresh.giveTokens();
+      await fresh.installTokens();
       await fresh.startAgents();
-      expectEnd(await next(0, '--yes'), 0, 'restore s3:latest');
+      expectExit(await next(0, '--yes'), 0, 'restore s3:latest');
       expect(fresh.nodes.flatMap((node) => node.etcdPids())).toEqual([]);
       expect(await stateBackups()).toEqual(before);
       await withoutSnapshotsOf(lostId, async () =>
-        expectEnd(
+        expectExit(
           await fresh.coordinator(['restore', 's3:latest', ...keys, ...confirmed]),
           6,
           'discarded data',
@@ -288,7 +293,7 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       expect(restored.stderr).toContain('restore the snapshot on each node');
       expect(restored.stderr).not.toMatch(/previous data is kept|restore undo/);
       await untilHealthy(fresh);
-      const { clusterId } = await expectWhole(fresh, restored);
+      const { clusterId } = await expectBootstrapped(fresh, restored);
       expect(remaining).toEqual([]);
 
       const read = await runProgram(fresh.binaries.etcdctl, [
@@ -311,7 +316,7 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       await old.must(['apply', '-f', old.topologyFile]);
       await old.must(['snapshot', 'upload']);
       await old.must(['backup', 'verify', '--recovery-file', second]);
-      expectEnd(await old.coordinator(['backup', 'verify', ...keys]), 7, 'state import s3:2');
+      expectExit(await old.coordinator(['backup', 'verify', ...keys]), 7, 'state import s3:2');
     });
   });
 });

@@ -18,18 +18,18 @@ import {
 } from '@etcd-agent/protocol';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
+  agentTlsIdentity,
+  coordinatorTlsIdentity,
   describeOutcome,
   freePorts,
   listenRaw,
   type Outcome,
-  papersOfAgent,
-  papersOfCoordinator,
   relay,
+  selfSignedIdentity,
   sleep,
   type TestCluster,
   type TestNode,
   testCluster,
-  throwAwayPapers,
   waitFor,
 } from '../support/index.js';
 
@@ -55,7 +55,7 @@ beforeEach(async () => {
 });
 afterEach(async () => {
   for (const act of undo.splice(0).reverse()) await act();
-  await Promise.all([node.endAgent(), other.endAgent()]);
+  await Promise.all([node.terminateAgent(), other.terminateAgent()]);
 });
 
 async function tokenFor(name: string, ...more: string[]): Promise<string> {
@@ -152,7 +152,7 @@ describe('a join token', () => {
   it('that has expired is refused by the host, and by the coordinator if it was installed in time', async () => {
     const text = await tokenFor(node.name, '--ttl', '6s');
     // Stores the token as `etcd-agent enrol` does, but without starting a process, which could outlast the TTL.
-    await node.keepJoinToken(text);
+    await node.installJoinToken(text);
     await node.startAgent();
     await sleep(Math.max(0, Date.parse(read(text).expiresAt) - Date.now()) + 50);
     const late = await node.agentCommand(['enrol', '--token-file', '-'], { stdin: text });
@@ -171,7 +171,7 @@ describe('a join token', () => {
     await node.startAgent();
     await expectEnrolled();
     // Simulates another machine at the same address: a new state directory with the old token.
-    await node.endAgent();
+    await node.terminateAgent();
     rmSync(node.stateDir, { recursive: true });
     await putToken(text);
     await node.startAgent();
@@ -190,7 +190,7 @@ describe('a join token', () => {
     const server = await listenRaw(
       node.ports.agent,
       subprotocols.enrolment,
-      await throwAwayPapers(),
+      await selfSignedIdentity(),
       (channel) => {
         channel.onFrame((frame) => {
           const { id, method } = JSON.parse(frame) as { id: number; method: string };
@@ -242,51 +242,51 @@ describe('a join token', () => {
 
 describe('a man in the middle', () => {
   // The topology points to the relay, and the agent listens on another port. Afterward the agent is contacted directly.
-  async function throughRelay(papers: { certificate: string; key: string }): Promise<string[]> {
+  async function throughRelay(tlsFiles: { certificate: string; key: string }): Promise<string[]> {
     const [hidden] = (await freePorts(1)) as [number];
     await putToken(await tokenFor(node.name));
     node.configure({ listen: `127.0.0.1:${hidden}` });
     const starting = node.startAgent();
     const to = { port: hidden, path: linkPaths.enrolment, subprotocol: subprotocols.enrolment };
-    const middle = await relay(node.ports.agent, to, papers);
+    const middle = await relay(node.ports.agent, to, tlsFiles);
     undo.push(() => middle.close());
     await starting;
     await waitFor('the agent behind the relay', () => node.agentLog().includes('"listening"'));
     return middle.frames;
   }
 
-  async function afterwardsItEnrols(): Promise<void> {
+  async function expectEnrolsWithoutRelay(): Promise<void> {
     for (const act of undo.splice(0).reverse()) await act();
-    await node.endAgent();
+    await node.terminateAgent();
     node.configure({});
     await node.startAgent();
     await expectEnrolled();
   }
 
   it('with a self-issued certificate gets no CSR from the agent', async () => {
-    const frames = await throughRelay(await throwAwayPapers('coordinator'));
+    const frames = await throughRelay(await selfSignedIdentity('coordinator'));
     await expectRefused(/the caller's certificate is not usable/);
     expect(frames.some((text) => text.includes('CERTIFICATE REQUEST'))).toBe(false);
-    await afterwardsItEnrols();
+    await expectEnrolsWithoutRelay();
   });
 
   it('with the certificate of another agent in this cluster gets no CSR', async () => {
     await putToken(await tokenFor(other.name), other);
     await other.startAgent();
     expect((await check(other.name)).result).toBe('ok');
-    const frames = await throughRelay(papersOfAgent(other));
+    const frames = await throughRelay(agentTlsIdentity(other));
     await expectRefused(/the caller is etcd-agent:\/\/test\/agent\/etcd\d, not the coordinator of test/);
     expect(frames.some((text) => text.includes('CERTIFICATE REQUEST'))).toBe(false);
-    await afterwardsItEnrols();
+    await expectEnrolsWithoutRelay();
   });
 
   // The strongest case: the relay has the coordinator's link key and forwards a real coordinator that has the token.
   it("with the coordinator's certificate fails the proof, which is bound to one TLS connection", async () => {
-    const frames = await throughRelay(papersOfCoordinator(cluster));
+    const frames = await throughRelay(coordinatorTlsIdentity(cluster));
     await expectRefused(/could not prove that it has the join token/);
     expect(frames.some((text) => text.includes('"enrolment.prove"'))).toBe(true);
     expect(frames.some((text) => text.includes('CERTIFICATE REQUEST'))).toBe(false);
-    await afterwardsItEnrols();
+    await expectEnrolsWithoutRelay();
   });
 });
 
@@ -294,14 +294,14 @@ describe('an impostor agent without the token', () => {
   it("gets no certificate by echoing the coordinator's proof, and the token stays valid", async () => {
     const text = await tokenFor(node.name);
     const { request } = await requestOf(node.name);
-    const heard: string[] = [];
+    const receivedFrames: string[] = [];
     const server = await listenRaw(
       node.ports.agent,
       subprotocols.enrolment,
-      await throwAwayPapers(),
+      await selfSignedIdentity(),
       (channel) => {
         channel.onFrame((frame) => {
-          heard.push(frame);
+          receivedFrames.push(frame);
           const { id, params } = JSON.parse(frame) as { id: number; params: { proof: string } };
           channel.send(JSON.stringify({ jsonrpc: '2.0', id, result: { request, proof: params.proof } }));
         });
@@ -313,8 +313,8 @@ describe('an impostor agent without the token', () => {
       `${node.name} was not enrolled: the agent does not have the token secret, or the connection is being intercepted`,
     );
     expect(next).toBe(tokenAdvice());
-    expect(heard.some((frame) => frame.includes('enrolment.install'))).toBe(false);
-    expect(heard.some((frame) => frame.includes(read(text).secret))).toBe(false);
+    expect(receivedFrames.some((frame) => frame.includes('enrolment.install'))).toBe(false);
+    expect(receivedFrames.some((frame) => frame.includes(read(text).secret))).toBe(false);
     await server.close();
     await putToken(text);
     await node.startAgent();
@@ -327,13 +327,13 @@ describe('an already enrolled node', () => {
     await putToken(await tokenFor(node.name));
     await node.startAgent();
     await expectEnrolled();
-    const before = papersOfAgent(node).certificate;
+    const before = agentTlsIdentity(node).certificate;
     const text = await tokenFor(node.name);
     expect((await check(node.name)).result).toBe('ok');
-    expect(papersOfAgent(node).certificate).toBe(before);
+    expect(agentTlsIdentity(node).certificate).toBe(before);
     await putToken(text);
     await expectEnrolled();
-    expect(papersOfAgent(node).certificate).not.toBe(before);
+    expect(agentTlsIdentity(node).certificate).not.toBe(before);
   });
 });
 

@@ -10,15 +10,15 @@ import { DialError, type LinkChannel, probeListen } from '@etcd-agent/platform';
 import { agentMethods, closeCodes, faultCodes, limits, linkPaths, subprotocols } from '@etcd-agent/protocol';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import {
+  agentTlsIdentity,
+  coordinatorTlsIdentity,
   describeOutcome,
   dialRaw,
-  type Papers,
-  papersOfAgent,
-  papersOfCoordinator,
+  selfSignedIdentity,
   type TestCluster,
   type TestNode,
+  type TlsIdentity,
   testCluster,
-  throwAwayPapers,
   waitFor,
 } from '../support/index.js';
 
@@ -38,21 +38,21 @@ beforeAll(async () => {
 
 // After every test, the same agent process must still answer the coordinator.
 afterEach(async () => {
-  const link = await dial(papersOfCoordinator(cluster));
+  const link = await dial(coordinatorTlsIdentity(cluster));
   expect(await ask(link, 'agent.hello', { coordinatorVersion: 'x' })).toMatchObject({
     result: { node: 'etcd0' },
   });
   link.close(1000, '');
   expect(target.agentPid).toBe(pidBefore);
-  expect(target.agentRuns).toBe(true);
+  expect(target.agentIsRunning).toBe(true);
 });
 
-const dial = (papers: Papers, path: string = linkPaths.link, frameBytesMax?: number) =>
+const dial = (tlsFiles: TlsIdentity, path: string = linkPaths.link, frameBytesMax?: number) =>
   dialRaw(
     target.ports.agent,
     path,
     path === linkPaths.enrolment ? subprotocols.enrolment : subprotocols.link,
-    papers,
+    tlsFiles,
     frameBytesMax,
   );
 
@@ -76,7 +76,7 @@ function ask(link: LinkChannel, method: string, params: unknown, id = nextId++):
 
 /** Sends `text` on a new link and returns the agent's close code. */
 async function closeAfter(text: string, frameBytesMax?: number): Promise<number> {
-  const link = await dial(papersOfCoordinator(cluster), linkPaths.link, frameBytesMax);
+  const link = await dial(coordinatorTlsIdentity(cluster), linkPaths.link, frameBytesMax);
   return new Promise((resolve) => {
     link.onClose(resolve);
     link.onFrame(() => {});
@@ -85,10 +85,10 @@ async function closeAfter(text: string, frameBytesMax?: number): Promise<number>
 }
 
 async function refusal(
-  papers: Papers,
+  tlsFiles: TlsIdentity,
   path?: string,
 ): Promise<{ status: number | undefined; message: string }> {
-  const outcome = await dial(papers, path).then(
+  const outcome = await dial(tlsFiles, path).then(
     (link) => link.close(1000, ''),
     (error: unknown) => error,
   );
@@ -99,7 +99,7 @@ async function refusal(
 
 describe("another agent's certificate", () => {
   it('may call peer.whoami, but no coordinator-only method', async () => {
-    const link = await dial(papersOfAgent(peer));
+    const link = await dial(agentTlsIdentity(peer));
     expect(await ask(link, 'peer.whoami', {})).toMatchObject({ result: { sourceAddress: '127.0.0.1' } });
     const forbidden = Object.entries(agentMethods).filter(
       ([, { roles }]) => !(roles as readonly string[]).includes('peer'),
@@ -119,12 +119,12 @@ describe("another agent's certificate", () => {
   });
 
   it('is refused at the enrolment endpoint', async () => {
-    const link = await dial(papersOfAgent(peer), linkPaths.enrolment);
+    const link = await dial(agentTlsIdentity(peer), linkPaths.enrolment);
     const { error } = await ask(link, 'enrolment.prove', {
       cluster: 'test',
       node: 'etcd0',
       tokenId: '5f6d3a55-6b6b-4f4e-9c0f-3a6b0b6f2d11',
-      agentCa: papersOfAgent(peer).agentCa,
+      agentCa: agentTlsIdentity(peer).agentCa,
       proof: 'a'.repeat(64),
     });
     expect(error).toMatchObject({
@@ -139,7 +139,7 @@ describe("another agent's certificate", () => {
 
 describe('a connection', () => {
   it('with a certificate from an unknown CA is rejected with the reason', async () => {
-    expect(await refusal(await throwAwayPapers())).toEqual({
+    expect(await refusal(await selfSignedIdentity())).toEqual({
       status: 401,
       message: expect.stringMatching(
         /^the client certificate was not issued by this cluster's agent CA \(.+\)$/,
@@ -151,18 +151,18 @@ describe('a connection', () => {
     const stateDir = join(cluster.dir, 'elsewhere');
     await cluster.must(['init', '-f', cluster.topologyFile], { stateDir });
     const read = (name: string) => readFileSync(join(stateDir, 'link', name), 'utf8');
-    const papers = { certificate: read('coordinator.pem'), key: read('coordinator-key.pem') };
-    expect((await refusal(papers)).status).toBe(401);
+    const tlsFiles = { certificate: read('coordinator.pem'), key: read('coordinator-key.pem') };
+    expect((await refusal(tlsFiles)).status).toBe(401);
   });
 
   it("with this cluster's etcd client certificate is rejected, because its CA differs", async () => {
     const read = (name: string) => readFileSync(join(cluster.stateDir, 'admin', name), 'utf8');
-    const papers = { certificate: read('etcd-client.pem'), key: read('etcd-client-key.pem') };
-    expect((await refusal(papers)).status).toBe(401);
+    const tlsFiles = { certificate: read('etcd-client.pem'), key: read('etcd-client-key.pem') };
+    expect((await refusal(tlsFiles)).status).toBe(401);
   });
 
   it('that upgrades on another path gets 404, even with the coordinator certificate', async () => {
-    expect((await refusal(papersOfCoordinator(cluster), '/metrics')).status).toBe(404);
+    expect((await refusal(coordinatorTlsIdentity(cluster), '/metrics')).status).toBe(404);
   });
 });
 
@@ -197,7 +197,7 @@ describe('a message', () => {
   });
 
   it('with an unknown method or an Object.prototype name gets an error, and the link stays open', async () => {
-    const link = await dial(papersOfCoordinator(cluster));
+    const link = await dial(coordinatorTlsIdentity(cluster));
     for (const method of ['exec', 'node.exec', 'constructor', '__proto__', 'toString', 'enrolment.prove']) {
       expect((await ask(link, method, {})).error, method).toMatchObject({
         code: faultCodes.unknownMethod,
@@ -217,7 +217,7 @@ describe('a message', () => {
     ['preflight.begin', { dataDir: '/var/lib/../../etc', client: {}, peer: {}, nonce: '' }],
     ['node.observe', { verbose: true }],
   ])('with invalid parameters for %s gets an error and starts nothing', async (method, params) => {
-    const link = await dial(papersOfCoordinator(cluster));
+    const link = await dial(coordinatorTlsIdentity(cluster));
     const { error } = await ask(link, method, params);
     expect(error?.code).toBe(faultCodes.invalidParams);
     expect(error?.message).toMatch(new RegExp(`^invalid parameters for ${method.replace('.', '\\.')}: `));
@@ -226,7 +226,7 @@ describe('a message', () => {
   });
 
   it('that starts etcd without a spec is refused', async () => {
-    const link = await dial(papersOfCoordinator(cluster));
+    const link = await dial(coordinatorTlsIdentity(cluster));
     const { error } = await ask(link, 'etcd.start', { bootstrapId: '5f6d3a55-6b6b-4f4e-9c0f-3a6b0b6f2d11' });
     expect(error).toMatchObject({ code: faultCodes.refused });
     link.close(1000, '');
@@ -236,7 +236,7 @@ describe('a message', () => {
 
 describe('too many concurrent requests', () => {
   it('on one link get a busy error beyond the limit', async () => {
-    const link = await dial(papersOfCoordinator(cluster));
+    const link = await dial(coordinatorTlsIdentity(cluster));
     const count = 3 * limits.requestsInFlightMax;
     const answers: Answer[] = [];
     const all = new Promise<void>((resolve, reject) => {
@@ -260,7 +260,7 @@ describe('too many concurrent requests', () => {
 
 describe('a caller that disconnects', () => {
   it('at any point during connection setup does not crash the agent', async () => {
-    const { certificate, key } = papersOfCoordinator(cluster);
+    const { certificate, key } = coordinatorTlsIdentity(cluster);
     const upgrade = [
       `GET ${linkPaths.link} HTTP/1.1`,
       'Host: x',
@@ -284,7 +284,7 @@ describe('a caller that disconnects', () => {
       frameOf('node.observe', {}),
       Buffer.concat([frameOf('preflight.begin', begin), frameOf('preflight.probe', { nonce, targets })]),
     ];
-    const visit = (index: number) =>
+    const connectAndDrop = (index: number) =>
       new Promise<void>((resolve) => {
         const wire = connectTcp({ host: '127.0.0.1', port: target.ports.agent });
         const socket = connect({ socket: wire, cert: certificate, key, rejectUnauthorized: false });
@@ -301,7 +301,7 @@ describe('a caller that disconnects', () => {
         });
       });
     for (let round = 0; round < 10; round += 1)
-      await Promise.all(Array.from({ length: 12 }, (_, index) => visit(index)));
+      await Promise.all(Array.from({ length: 12 }, (_, index) => connectAndDrop(index)));
     expect(target.agentLog()).not.toMatch(/TypeError|uncaught/i);
     // No temporary listener may remain on etcd's peer port.
     await waitFor(

@@ -5,11 +5,11 @@ import { join, relative } from 'node:path';
 import { decodeToken, linkPaths, subprotocols } from '@etcd-agent/protocol';
 import { beforeAll, describe, expect, it } from 'vitest';
 import {
+  coordinatorTlsIdentity,
   describeOutcome,
   dialRaw,
   freePorts,
   type Outcome,
-  papersOfCoordinator,
   relay,
   type TestCluster,
   testCluster,
@@ -145,8 +145,8 @@ describe('traffic on the agent link', () => {
     expect(check.code, describeOutcome(check)).toBe(0);
     const [port] = (await freePorts(1)) as [number];
     const to = { port: only.ports.agent, path: linkPaths.link, subprotocol: subprotocols.link };
-    const middle = await relay(port, to, papersOfCoordinator(other));
-    const link = await dialRaw(port, linkPaths.link, subprotocols.link, papersOfCoordinator(other));
+    const middle = await relay(port, to, coordinatorTlsIdentity(other));
+    const link = await dialRaw(port, linkPaths.link, subprotocols.link, coordinatorTlsIdentity(other));
     const answer = await new Promise<string>((resolve) => {
       link.onFrame(resolve);
       const params = { key: { algo: 'ecdsa', size: 256 } };

@@ -8,12 +8,12 @@ import {
   etcdArchive,
   etcdBinaries,
   etcdVersions,
-  expectEnd,
+  expectExit,
   type TestCluster,
   tarOf,
   waitFor,
 } from '../support/index.js';
-import { askV2 } from '../worlds/loopback/etcd-access.js';
+import { requestV2 } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
 /** Only the upgrade paths whose etcd versions are all installed. */
@@ -92,7 +92,7 @@ describe.each(paths)('a cluster with etcd %s', (...path) => {
   }
 
   test.skipIf(path[0] >= '3.4')('refuses an upgrade while the v2 store has keys', async () => {
-    const ask = (method: 'PUT' | 'DELETE', path: string) => askV2(cluster, world.nodes[0]!, method, path);
+    const ask = (method: 'PUT' | 'DELETE', path: string) => requestV2(cluster, world.nodes[0]!, method, path);
     expect(await ask('PUT', 'flannel/config')).toBe(201);
     cluster.writeTopology(withFile(etcdArchive(cluster.dir, path[1])));
     await cluster.must(['apply', '-f', cluster.topologyFile]);
@@ -106,11 +106,11 @@ describe.each(paths)('a cluster with etcd %s', (...path) => {
   });
 
   test('rolls back a half-finished upgrade', async () => {
-    await goesHalfWayTo(path[1], path[0]);
-    await goesTo(path[0]);
+    await interruptChangeTo(path[1], path[0]);
+    await changeVersionTo(path[0]);
   });
 
-  test.each(path.slice(1))('upgrades to etcd %s without losing a write', goesTo);
+  test.each(path.slice(1))('upgrades to etcd %s without losing a write', changeVersionTo);
 
   test.skipIf(path[2] >= '3.6')('refuses a downgrade to a minor version before 3.5', async () => {
     cluster.writeTopology(withFile(etcdArchive(cluster.dir, path[1])));
@@ -123,18 +123,18 @@ describe.each(paths)('a cluster with etcd %s', (...path) => {
   // Each downgrade starts from the next higher version.
   for (const [at, version] of [path[1], path[0]].entries()) {
     test.runIf(path[2] >= '3.6')(`reverses a half-finished downgrade to etcd ${version}`, async () => {
-      const former = path[2 - at]!;
-      await goesHalfWayTo(version, former);
-      await goesTo(former);
+      const previous = path[2 - at]!;
+      await interruptChangeTo(version, previous);
+      await changeVersionTo(previous);
     });
 
     test.skipIf(path[2] < '3.6')(`downgrades to etcd ${version} without losing a write`, () =>
-      goesTo(version),
+      changeVersionTo(version),
     );
   }
 
   /** Kills `upgrade` after the first member has restarted. */
-  async function goesHalfWayTo(version: (typeof path)[number], from: string): Promise<void> {
+  async function interruptChangeTo(version: (typeof path)[number], from: string): Promise<void> {
     cluster.writeTopology(withFile(etcdArchive(cluster.dir, version)));
     await cluster.must(['apply', '-f', cluster.topologyFile]);
     const snapshot = `${cluster.dir}/half-way-${version}-${Date.now()}.db`;
@@ -145,7 +145,7 @@ describe.each(paths)('a cluster with etcd %s', (...path) => {
     expect(new Set(await versions())).toEqual(new Set([version, from]));
   }
 
-  async function goesTo(version: (typeof path)[number]): Promise<void> {
+  async function changeVersionTo(version: (typeof path)[number]): Promise<void> {
     cluster.writeTopology(withFile(etcdArchive(cluster.dir, version)));
     await cluster.must(['apply', '-f', cluster.topologyFile]);
     const snapshot = `${cluster.dir}/before-${version}-${Date.now()}.db`;
@@ -157,7 +157,7 @@ describe.each(paths)('a cluster with etcd %s', (...path) => {
     expect(existsSync(snapshot), readdirSync(cluster.dir).join()).toBe(true);
     expect((cluster.record() as unknown as { etcdVersion: string }).etcdVersion).toBe(version);
     const again = await upgrade();
-    expectEnd(again, 0);
+    expectExit(again, 0);
     expect(again.stdout).toContain(`all members run etcd ${version}`);
   }
 });

@@ -6,7 +6,7 @@ import {
   etcdArchive,
   etcdBinaries,
   etcdVersions,
-  expectEnd,
+  expectExit,
   runProgram,
   type TestNode,
   waitFor,
@@ -30,14 +30,14 @@ describe.runIf(has('3.4.23', '3.5.37'))('from etcd 3.4 to 3.5', () => {
 
   test('authentication blocks the upgrade, in a dry run too, until it is disabled', async () => {
     await applyVersion('3.5.37');
-    expectEnd(await run('auth', 'enable', '--yes'), 0);
+    expectExit(await run('auth', 'enable', '--yes'), 0);
     for (const flag of ['--dry-run', '--yes'])
-      expectEnd(await upgrade(flag), 6, 'nothing was changed', /next: .* auth disable/);
-    expectEnd(await run('auth', 'disable', '--yes'), 0);
+      expectExit(await upgrade(flag), 6, 'nothing was changed', /next: .* auth disable/);
+    expectExit(await run('auth', 'disable', '--yes'), 0);
     const plan = await upgrade('--dry-run');
-    expectEnd(plan, 0, 'etcdctl auth status');
+    expectExit(plan, 0, 'etcdctl auth status');
     expect(plan.stdout).toContain('IRREVERSIBLE');
-    expectEnd(
+    expectExit(
       await run('upgrade', '--dry-run', '--snapshot', `${world.cluster.dir}/missing/x.db`),
       2,
       'no such directory',
@@ -49,10 +49,10 @@ describe.runIf(has('3.4.23', '3.5.37'))('from etcd 3.4 to 3.5', () => {
     // Commands ask the first follower, which has to be the canary.
     await world.makeLeader(node(2));
     const pids = world.cluster.etcdPids();
-    expectEnd(await run('auth', 'status'), 0);
-    expectEnd(await run('auth', 'enable', '--yes'), 6, 'etcd 3.4 and 3.5');
+    expectExit(await run('auth', 'status'), 0);
+    expectExit(await run('auth', 'enable', '--yes'), 6, 'etcd 3.4 and 3.5');
     const status = await run('status');
-    expectEnd(status, 0, /next: .* upgrade/);
+    expectExit(status, 0, /next: .* upgrade/);
     expect(status.stdout).toContain('an upgrade is unfinished');
     expect(world.cluster.etcdPids()).toEqual(pids);
   });
@@ -63,7 +63,7 @@ describe.runIf(has('3.4.23', '3.5.37'))('from etcd 3.4 to 3.5', () => {
       await runProgram(etcdBinaries('3.5.37').etcdctl, ['auth', 'status'], { env });
       await waitFor('both old members to crash', async () => !(await versions()).includes('3.4.23'));
       expect((await run('status')).stderr.match(/^next: .*/m)?.[0]).toMatch(/ upgrade/);
-      expectEnd(await upgrade('--yes'), 0);
+      expectExit(await upgrade('--yes'), 0);
     });
     expect(await versions()).toEqual(['3.5.37', '3.5.37', '3.5.37']);
   });
@@ -75,14 +75,14 @@ describe.runIf(has('3.5.16', '3.5.37', '3.6.18'))('from etcd 3.5 to 3.6 and back
   test('a wrong member list in a database blocks the upgrade before any agent has reported it', async () => {
     await applyVersion('3.6.18');
     await world.round(() => wipe(node(2), 'killed'), { repaired: [node(2)] });
-    await node(0).endAgent();
+    await node(0).terminateAgent();
     await node(0).startAgent();
-    expectEnd(await upgrade('--dry-run'), 6, /etcd0: the member list .* is wrong/, '3.5.32');
+    expectExit(await upgrade('--dry-run'), 6, /etcd0: the member list .* is wrong/, '3.5.32');
   });
 
   test('installing the advised patch release unblocks the upgrade', async () => {
     await applyVersion('3.5.37');
-    expectEnd(await upgrade('--yes'), 0);
+    expectExit(await upgrade('--yes'), 0);
     await applyVersion('3.6.18');
     await waitFor(
       'the corrected member lists',
@@ -113,7 +113,7 @@ describe.runIf(has('3.5.16', '3.5.37', '3.6.18'))('from etcd 3.5 to 3.6 and back
     await applyVersion('3.5.37');
     await upgradeOnly(node(0));
     await world.round(() => wipe(node(1), 'killed'), { repaired: [node(1)] });
-    expectEnd(await upgrade('--yes'), 0);
+    expectExit(await upgrade('--yes'), 0);
     expect(await versions()).toEqual(['3.5.37', '3.5.37', '3.5.37']);
   });
 });
@@ -125,7 +125,7 @@ describe.runIf(has('3.5.37', '3.6.18') && hasRelease('9bfa68d'))(
 
     test('the member list is read from a snapshot, and the upgrade proceeds', async () => {
       await applyVersion('3.6.18');
-      expectEnd(await upgrade('--yes'), 0);
+      expectExit(await upgrade('--yes'), 0);
       expect(await versions()).toEqual(['3.6.18']);
     });
   },

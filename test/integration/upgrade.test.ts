@@ -8,14 +8,14 @@ import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import {
   describeOutcome,
   etcdVersions,
-  expectEnd,
+  expectExit,
   root,
   type TestCluster,
   type TestNode,
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { askV2 } from '../worlds/loopback/etcd-access.js';
+import { requestV2 } from '../worlds/loopback/etcd-access.js';
 
 const from = '3.4.23';
 /** Only the versions that are installed. */
@@ -28,7 +28,7 @@ describe('a cluster bootstrapped with etcd 3.4', () => {
     cluster = await testCluster({ version: from, nodes: 2 });
     for (const node of cluster.nodes) install(node, from);
     await cluster.prepare();
-    expectEnd(await cluster.bootstrap(), 0);
+    expectExit(await cluster.bootstrap(), 0);
     return () => cluster.close();
   });
 
@@ -105,9 +105,9 @@ test.skipIf(!all.every((version) => etcdVersions.includes(version)))(
     const text = readFileSync(cluster.topologyFile, 'utf8');
     cluster.writeTopology(text.replace('etcd: {', 'etcd: { snapshotCount: 1000,'));
     await cluster.prepare();
-    expectEnd(await cluster.bootstrap(), 0);
-    expect(await askV2(cluster, node, 'PUT', 'flannel')).toBe(201);
-    expect(await askV2(cluster, node, 'DELETE', 'flannel')).toBe(200);
+    expectExit(await cluster.bootstrap(), 0);
+    expect(await requestV2(cluster, node, 'PUT', 'flannel')).toBe(201);
+    expect(await requestV2(cluster, node, 'DELETE', 'flannel')).toBe(200);
     for (const version of all.slice(1)) {
       install(node, version);
       const outcome = await cluster.coordinator(

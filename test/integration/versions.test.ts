@@ -1,6 +1,6 @@
 /** Bootstraps a cluster with every supported etcd version. */
 import { describe } from 'vitest';
 import { etcdVersions } from '../support/index.js';
-import { tellMainJob } from '../worlds/loopback/main-job-rows.js';
+import { defineBootstrapTests } from '../worlds/loopback/bootstrap-tests.js';
 
-describe.each(etcdVersions)('etcd %s', (version) => tellMainJob(version));
+describe.each(etcdVersions)('etcd %s', (version) => defineBootstrapTests(version));

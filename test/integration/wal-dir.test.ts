@@ -43,7 +43,7 @@ describe.skipIf(process.getuid?.() !== 0 && process.env.CI === undefined)('walDi
     world = await HealingWorld.start({
       version: rotatingEtcd('3.4.23'),
       nodes: 4,
-      begin: 3,
+      initialNodes: 3,
       arrange(created) {
         for (const node of created.nodes.slice(0, 3)) mount(diskOf(node));
         // etcd0 names the mount point itself. The others name a directory that does not exist yet.
@@ -102,14 +102,14 @@ describe.skipIf(process.getuid?.() !== 0 && process.env.CI === undefined)('walDi
       disks.get(path)!.unmount();
       disks.delete(path);
       await killAndWait(etcd2.etcdPid()!);
-      await world.orTold(
+      await world.withEventsOnFailure(
         waitFor('the wait', () => eventLines(etcd2, mark).some((line) => line.startsWith('waiting newDisk'))),
       );
       await expectExit(6, 'node', 'accept-disk', 'etcd2');
       expect([readdirSync(path), etcd2.etcdPids(), journalOf(etcd2)]).toEqual([[], [], undefined]);
       execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=2g', 'replacement', path]);
       disks.set(path, { unmount: () => execFileSync('umount', ['-l', path]) } as unknown as SmallDisk);
-      await world.explains(etcd2, 'different file system');
+      await world.waitForExplanation(etcd2, 'different file system');
       expect([readdirSync(path), journalOf(etcd2)]).toEqual([[], undefined]);
       await expectExit(0, 'node', 'accept-disk', 'etcd2');
     });
@@ -131,7 +131,7 @@ describe.skipIf(process.getuid?.() !== 0 && process.env.CI === undefined)('walDi
     expect(members.map(walDirOn)).toEqual(walDirs);
     // Newer versions restore a snapshot of the old data instead, in order to raise the revision.
     if (cluster.binaries.version === '3.4.23') expect(members.map(homeOf)).toEqual(homes);
-    await world.whole(60_000, members);
+    await world.waitUntilHealthy(60_000, members);
   });
 
   test('apply refuses a walDir that is not mounted or that holds another WAL, and changes nothing', async () => {
@@ -167,7 +167,7 @@ describe.skipIf(process.getuid?.() !== 0 && process.env.CI === undefined)('walDi
     rmSync(etcd2.dataDir, { recursive: true });
     await cluster.startAgents(members);
     await expectExit(0, 'recover', '--from', 'etcd0', ...confirmed);
-    await world.whole(60_000, members);
+    await world.waitUntilHealthy(60_000, members);
     expect(await valueOfKey()).toBe('last');
     for (const node of members) expect(walDirOn(node)).toContain(diskOf(node));
   });
@@ -177,7 +177,7 @@ describe.skipIf(process.getuid?.() !== 0 && process.env.CI === undefined)('walDi
     topology.nodes.push(spareEntry);
     cluster.writeTopology(stringify(topology));
     await expectExit(0, 'apply', '-f', cluster.topologyFile, '--yes');
-    await cluster.giveTokens([spare.name]);
+    await cluster.installTokens([spare.name]);
     await spare.startAgent();
     await expectExit(6, 'bootstrap', '--yes');
     expect([await world.list(members).then((list) => list?.length), existsSync(spare.dataDir)]).toEqual([
@@ -186,7 +186,7 @@ describe.skipIf(process.getuid?.() !== 0 && process.env.CI === undefined)('walDi
     ]);
     mount(diskOf(spare));
     await expectExit(0, 'bootstrap', '--yes');
-    await world.whole(60_000);
+    await world.waitUntilHealthy(60_000);
     expect(walDirOn(spare)).toBe(join(diskOf(spare), 'a'));
   });
 
@@ -259,7 +259,7 @@ async function apply(code: number, walDirs: Readonly<Record<string, string | und
 
 async function expectExit(code: number, ...args: string[]): Promise<void> {
   const outcome = await cluster.coordinator(args);
-  expect(outcome.code, `${describeOutcome(outcome)}\n${world.told()}`).toBe(code);
+  expect(outcome.code, `${describeOutcome(outcome)}\n${world.recentEvents()}`).toBe(code);
 }
 
 async function valueOfKey(): Promise<string> {

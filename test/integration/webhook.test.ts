@@ -53,7 +53,7 @@ function apply(text: string, code = 0) {
 
 function received(key: string, status: string, { name }: TestNode): Promise<Message> {
   const matches = (each: Message) => each.key === key && each.status === status && each.reporter === name;
-  return world.orTold(
+  return world.withEventsOnFailure(
     waitFor(`${key} (${status}) from ${name}`, () => receiver.messages.find(matches), waitMs),
   );
 }
@@ -104,7 +104,7 @@ test('a wipe is repaired while the receiver is dead, and the message survives an
   receiver.hangs = true;
   await world.round(() => wipe(node, 'killed'), { repaired: [node] });
   await waitFor('a delivery attempt', () => receiver.hung > 0, waitMs);
-  await node.endAgent('SIGTERM');
+  await node.terminateAgent('SIGTERM');
   // An agent that had waited for the receiver would have recorded the timeout.
   expect(eventLines(node).filter((line) => line.startsWith('failed webhook'))).toEqual([]);
   receiver.hangs = false;
@@ -146,10 +146,10 @@ test('a rolling restart sends nothing, even if a member is down for longer than 
 test('a lost quorum fires and resolves under one key, even across an agent restart', async () => {
   const [first, second, third] = nodes();
   // Their agents cannot restart the hung members, because they are not running.
-  await Promise.all([second.endAgent(), third.endAgent()]);
+  await Promise.all([second.terminateAgent(), third.terminateAgent()]);
   for (const node of [second, third]) hang(node);
   await received('test/quorumLost', 'firing', first);
-  await first.endAgent();
+  await first.terminateAgent();
   for (const node of [second, third]) process.kill(node.etcdPid()!, 'SIGCONT');
   await Promise.all(nodes().map((node) => node.startAgent()));
   await received('test/quorumLost', 'resolved', first);
@@ -172,7 +172,7 @@ test('both peers report a dead host under the same key', async () => {
 });
 
 test("the secrets are only in the agents' private file, which is deleted with the section", async () => {
-  await world.whole(waitMs);
+  await world.waitUntilHealthy(waitMs);
   await run(['support-bundle', file('bundle.tar.gz')]);
   mkdirSync(file('bundle'));
   execFileSync('tar', ['-xzf', file('bundle.tar.gz'), '-C', file('bundle')]);

@@ -91,7 +91,7 @@ export const dataScenarios: readonly Scenario[] = [
       { atMs: 0, fault: { kind: 'copyDisk', on: 'follower' } },
       { atMs: 60_000, fault: { kind: 'putUnder', on: 'follower' } },
     ],
-    ends: { kind: 'healed', withinMs: 120_000, anew: 'follower' },
+    ends: { kind: 'healed', withinMs: 120_000, withNewId: 'follower' },
   },
   {
     name: 'a member whose store differs from the others joins again and the alarm goes',
@@ -107,7 +107,7 @@ export const dataScenarios: readonly Scenario[] = [
       { atMs: 1_000, fault: { kind: 'kill', on: 'secondFollower' } },
       { atMs: 20_000, fault: { kind: 'kill', on: 'leader' } },
     ],
-    ends: { kind: 'healed', withinMs: 120_000, anew: 'follower' },
+    ends: { kind: 'healed', withinMs: 120_000, withNewId: 'follower' },
   },
   {
     name: 'the data of another cluster is left alone',
@@ -119,7 +119,7 @@ export const dataScenarios: readonly Scenario[] = [
     name: 'a host that was installed anew takes the place of its former member',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'reinstall', on: 'follower', forMs: 60_000 } }],
-    ends: { kind: 'healed', withinMs: 120_000, anew: 'follower' },
+    ends: { kind: 'healed', withinMs: 120_000, withNewId: 'follower' },
   },
   {
     name: 'a new disk under the data dir is left alone until a person accepts it',

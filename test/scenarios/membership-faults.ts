@@ -28,13 +28,13 @@ export const membershipScenarios: readonly Scenario[] = [
     name: 'a member that an operator wants replaced is replaced, once',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'replaceMember', on: 'follower' } }],
-    ends: { kind: 'healed', withinMs: 60_000, anew: 'follower' },
+    ends: { kind: 'healed', withinMs: 60_000, withNewId: 'follower' },
   },
   {
     name: 'a leader that an operator wants replaced hands over and is replaced',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'replaceMember', on: 'leader' } }],
-    ends: { kind: 'healed', withinMs: 60_000, anew: 'leader' },
+    ends: { kind: 'healed', withinMs: 60_000, withNewId: 'leader' },
   },
   {
     name: 'an entry for a host that never comes is removed after a quarter of an hour',

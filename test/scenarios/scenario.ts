@@ -114,12 +114,12 @@ export type FaultKind = Fault['kind'];
 /** `atMs` is measured from when the cluster is healthy and one minute old. */
 export type TimedFault = { readonly atMs: number; readonly fault: Fault };
 
-type Ending =
+type ExpectedOutcome =
   /**
    * Within `withinMs` of the last fault, every node is a healthy voter and the cluster accepts writes. The node in
    * `withNewId` must have a new member ID.
    */
-  | { readonly kind: 'healed'; readonly withinMs: number; readonly anew?: Target }
+  | { readonly kind: 'healed'; readonly withinMs: number; readonly withNewId?: Target }
   /** The node waits for an operator and reports `rule` as the reason. No data is lost meanwhile. */
   | { readonly kind: 'waits'; readonly on: Target; readonly rule: string }
   /** Quorum is lost, and no agent changes anything for ten minutes. */
@@ -130,7 +130,7 @@ export interface Scenario {
   readonly name: string;
   readonly nodes: 3 | 5;
   readonly faults: readonly TimedFault[];
-  readonly ends: Ending;
+  readonly ends: ExpectedOutcome;
   /**
    * A single-member cluster can grow only through learners, because agents never add a voter that would break quorum.
    */

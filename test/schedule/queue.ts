@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import { join, relative } from 'node:path';
-import { firstPort, portsOfWorker } from '../support/ports.js';
+import { firstPort, portsPerWorker } from '../support/ports.js';
 import { root } from '../support/programs.js';
 import { isHostJob, type Job, nextJob } from './plan.js';
 
@@ -81,8 +81,8 @@ function start(job: Job, running: readonly RunningJob[], { env, vitestArgs }: Qu
     env: {
       ...env,
       NO_COLOR: '1',
-      ETCD_AGENT_TEST_PORTS: String(firstPort + worker * portsOfWorker),
-      ...(isHostJob(job) && { ETCD_AGENT_TEST_BAY: String(labSlot + 1) }),
+      ETCD_AGENT_TEST_PORTS: String(firstPort + worker * portsPerWorker),
+      ...(isHostJob(job) && { ETCD_AGENT_TEST_SLOT: String(labSlot + 1) }),
     },
     stdio: ['ignore', log, log],
   });

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { copyFileSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { must } from '../hosts/lab/commands.js';
-import { checkout } from '../hosts/lab/places.js';
+import { checkout } from '../hosts/lab/paths.js';
 import { rootFileSystem } from '../hosts/lab/root-file-system.js';
 
 export interface GuestImage {
@@ -21,7 +21,7 @@ const packages = [
   ...['linux-image-cloud-amd64', 'udev', 'selinux-policy-default', 'policycoreutils'],
   ...['policycoreutils-python-utils', 'firewalld', 'nftables', 'netbase', 'fapolicyd'],
 ];
-const patient = { timeoutMs: 1_800_000 };
+const longTimeout = { timeoutMs: 1_800_000 };
 
 export async function guestImage(): Promise<GuestImage> {
   const base = await rootFileSystem('bookworm');
@@ -45,7 +45,7 @@ function filesIn(directory: string): GuestImage {
 async function build(base: string, directory: string): Promise<void> {
   const image = filesIn(directory);
   const root = join(directory, 'root');
-  await must('cp', ['-a', base, root], patient);
+  await must('cp', ['-a', base, root], longTimeout);
   await installPackages(root);
   await configure(root, image.sshKey);
 
@@ -56,8 +56,8 @@ async function build(base: string, directory: string): Promise<void> {
   const contexts = '/etc/selinux/default/contexts/files/file_contexts';
   // setfiles needs /proc. The private mount disappears when the command exits.
   const inRoot = ['--mount', `--root=${root}`, '--mount-proc'];
-  await must('unshare', [...inRoot, 'setfiles', '-m', '-F', '-e', '/proc', contexts, '/'], patient);
-  await must('mke2fs', ['-q', '-t', 'ext4', '-d', root, image.disk, '8G'], patient);
+  await must('unshare', [...inRoot, 'setfiles', '-m', '-F', '-e', '/proc', contexts, '/'], longTimeout);
+  await must('mke2fs', ['-q', '-t', 'ext4', '-d', root, image.disk, '8G'], longTimeout);
   rmSync(root, { recursive: true });
 }
 
@@ -67,10 +67,10 @@ async function installPackages(root: string): Promise<void> {
   writeFileSync(policy, '#!/bin/sh\nexit 101\n', { mode: 0o755 });
   const apt = [`-oDir=${root}`, `-oDPkg::Chroot-Directory=${root}`, '-oAPT::Sandbox::User=root', '-q'];
   const install = ['install', '-y', '--no-install-recommends', '-oDPkg::Options::=--force-unsafe-io'];
-  await must('apt-get', [...apt, 'update'], patient);
-  await must('apt-get', [...apt, ...install, ...packages], patient);
+  await must('apt-get', [...apt, 'update'], longTimeout);
+  await must('apt-get', [...apt, ...install, ...packages], longTimeout);
   // Like an EL host, the guest has no etcd package.
-  await must('chroot', [root, 'dpkg', '--purge', 'etcd-server'], patient);
+  await must('chroot', [root, 'dpkg', '--purge', 'etcd-server'], longTimeout);
   rmSync(policy);
   for (const path of ['var/cache/apt', 'var/lib/apt/lists', 'var/lib/etcd']) {
     rmSync(join(root, path), { recursive: true, force: true });

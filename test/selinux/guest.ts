@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, must, type Output, run, until } from '../hosts/lab/commands.js';
-import { checkout } from '../hosts/lab/places.js';
+import { checkout } from '../hosts/lab/paths.js';
 import { type GuestImage, guestAddress } from './guest-image.js';
 
 export interface Guest {
@@ -35,7 +35,7 @@ export async function bootGuest(image: GuestImage, directory: string): Promise<G
   const exited = once(qemu, 'exit');
   const namespace = `/proc/${qemu.pid}/ns/net`;
   const inNamespace = [`--net=${namespace}`];
-  const patient = { timeoutMs: stepMsMax };
+  const longTimeout = { timeoutMs: stepMsMax };
   const sshOptions = [
     ...['-F', '/dev/null', '-i', image.sshKey, '-oBatchMode=yes', '-oConnectTimeout=60', '-oLogLevel=ERROR'],
     ...[`-oUserKnownHostsFile=${join(directory, 'known_hosts')}`, '-oStrictHostKeyChecking=accept-new'],
@@ -43,17 +43,17 @@ export async function bootGuest(image: GuestImage, directory: string): Promise<G
   const root = `root@${guestAddress}`;
   const program = [process.execPath, join(checkout, 'coordinator/bin/coordinator.js')];
   const guest: Guest = {
-    run: (command) => run('nsenter', [...inNamespace, 'ssh', ...sshOptions, root, command], patient),
+    run: (command) => run('nsenter', [...inNamespace, 'ssh', ...sshOptions, root, command], longTimeout),
     async must(command) {
       const output = await guest.run(command);
       if (output.code !== 0) throw new Error(describe([command], output));
       return output.stdout.trim();
     },
     async upload(file, path) {
-      await must('nsenter', [...inNamespace, 'scp', ...sshOptions, file, `${root}:${path}`], patient);
+      await must('nsenter', [...inNamespace, 'scp', ...sshOptions, file, `${root}:${path}`], longTimeout);
     },
     coordinator: (...args) =>
-      run('nsenter', [...inNamespace, ...program, '--state', join(directory, 'state'), ...args], patient),
+      run('nsenter', [...inNamespace, ...program, '--state', join(directory, 'state'), ...args], longTimeout),
     async stop() {
       qemu.kill();
       await exited;

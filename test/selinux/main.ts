@@ -3,7 +3,7 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { must, run } from '../hosts/lab/commands.js';
 import { newerAgentPackage } from '../hosts/lab/packages.js';
-import { checkout } from '../hosts/lab/places.js';
+import { checkout } from '../hosts/lab/paths.js';
 import { bootGuest, stepMsMax } from './guest.js';
 import { guestImage } from './guest-image.js';
 import { guestSteps } from './steps.js';

@@ -13,14 +13,14 @@ import { describeOutcome, runProgram } from './programs.js';
 import { waitFor } from './wait.js';
 
 /** One certificate shared by all members and clients, as PEM text and as files in `dir`. */
-export interface BarePapers {
+export interface BareTlsFiles {
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
   readonly dir: string;
 }
 
-export async function barePapers(dir: string): Promise<BarePapers> {
+export async function bareTlsFiles(dir: string): Promise<BareTlsFiles> {
   const now = new Date();
   const algorithm = { algo: 'ecdsa', size: 256 } as const;
   const authority = await createAuthority({
@@ -62,20 +62,20 @@ export class BareEtcd {
     readonly clientURL: string,
     readonly admin: EtcdAdmin,
     private readonly version: EtcdVersion,
-    private readonly papers: BarePapers,
+    private readonly tlsFiles: BareTlsFiles,
   ) {}
 
   static async create(
     name: string,
     dir: string,
     version: EtcdVersion,
-    papers: BarePapers,
+    tlsFiles: BareTlsFiles,
   ): Promise<BareEtcd> {
     const [peer, client] = (await freePorts(2)) as [number, number];
     const endpoint = `https://127.0.0.1:${client}`;
-    const admin = await connectEtcd({ endpoint, ...papers, deadlineMs: callMs });
+    const admin = await connectEtcd({ endpoint, ...tlsFiles, deadlineMs: callMs });
     const peerURL = `http://127.0.0.1:${peer}`;
-    return new BareEtcd(name, join(dir, name), peerURL, endpoint, admin, version, papers);
+    return new BareEtcd(name, join(dir, name), peerURL, endpoint, admin, version, tlsFiles);
   }
 
   get running(): boolean {
@@ -92,7 +92,7 @@ export class BareEtcd {
     state: 'new' | 'existing',
     settings: Readonly<Record<string, string>> = {},
   ): void {
-    const file = (name: string) => join(this.papers.dir, name);
+    const file = (name: string) => join(this.tlsFiles.dir, name);
     const env = {
       ETCD_NAME: this.name,
       ETCD_DATA_DIR: this.dataDir,
@@ -148,8 +148,8 @@ export async function foreignSnapshot(
   keys: Readonly<Record<string, string>>,
   { full = false } = {},
 ): Promise<string> {
-  const papers = await barePapers(join(dir, 'papers'));
-  const etcd = await BareEtcd.create('foreign', dir, version, papers);
+  const tlsFiles = await bareTlsFiles(join(dir, 'tls'));
+  const etcd = await BareEtcd.create('foreign', dir, version, tlsFiles);
   const file = join(dir, `foreign-${version}.db`);
   try {
     const quota = full ? { ETCD_QUOTA_BACKEND_BYTES: String(fullBytes) } : {};
@@ -161,9 +161,9 @@ export async function foreignSnapshot(
       PATH: '/usr/bin:/bin',
       ETCDCTL_API: '3',
       ETCDCTL_ENDPOINTS: etcd.clientURL,
-      ETCDCTL_CACERT: join(papers.dir, 'ca.pem'),
-      ETCDCTL_CERT: join(papers.dir, 'cert.pem'),
-      ETCDCTL_KEY: join(papers.dir, 'key.pem'),
+      ETCDCTL_CACERT: join(tlsFiles.dir, 'ca.pem'),
+      ETCDCTL_CERT: join(tlsFiles.dir, 'cert.pem'),
+      ETCDCTL_KEY: join(tlsFiles.dir, 'key.pem'),
     };
     const saved = await runProgram(etcdBinaries(version).etcdctl, ['snapshot', 'save', file], { env });
     if (saved.code !== 0) throw new Error(describeOutcome(saved));

@@ -44,12 +44,12 @@ export function rotatingEtcd(first: EtcdVersion, ...others: EtcdVersion[]): Etcd
 /** Returns `ETCD_AGENT_TEST_ETCD` if it is set, otherwise `version`, or the newest version if `version` is not installed. */
 export function requestedOr(version: EtcdVersion): EtcdVersion {
   const requested = process.env.ETCD_AGENT_TEST_ETCD;
-  if (requested !== undefined) return versionAskedFor(requested);
+  if (requested !== undefined) return parseVersion(requested);
   return etcdVersions.includes(version) ? version : etcdVersions.at(-1)!;
 }
 
 /** The version for tests that do not depend on one. */
-export const usualVersion = rotatingEtcd(etcdVersions.at(-1)!);
+export const defaultEtcdVersion = rotatingEtcd(etcdVersions.at(-1)!);
 
 /** If `version` is not installed, throws an error that names the install command. */
 export function etcdBinaries(version: EtcdVersion): EtcdBinaries {
@@ -59,7 +59,7 @@ export function etcdBinaries(version: EtcdVersion): EtcdBinaries {
   return found;
 }
 
-function versionAskedFor(text: string): EtcdVersion {
+function parseVersion(text: string): EtcdVersion {
   const found = knownVersions.find((version) => version === text);
   if (found === undefined)
     throw new Error(`ETCD_AGENT_TEST_ETCD is ${text}, but must be one of ${knownVersions.join(', ')}`);
@@ -83,4 +83,4 @@ function readIndex(): EtcdBinaries[] {
 }
 
 /** Environment for etcdctl. Its default timeouts of 2 s and 5 s are too short on a busy machine. */
-export const patientEtcdctl = { ETCDCTL_DIAL_TIMEOUT: '20s', ETCDCTL_COMMAND_TIMEOUT: '60s' } as const;
+export const etcdctlTimeouts = { ETCDCTL_DIAL_TIMEOUT: '20s', ETCDCTL_COMMAND_TIMEOUT: '60s' } as const;

@@ -5,7 +5,7 @@ import type { RecordView, TestCluster } from './test-cluster.js';
 import { waitFor } from './wait.js';
 
 /** Asserts the exit code, and that stderr matches each of `words`. */
-export function expectEnd(outcome: Outcome, code: number, ...words: (string | RegExp)[]): void {
+export function expectExit(outcome: Outcome, code: number, ...words: (string | RegExp)[]): void {
   expect(outcome.code, describeOutcome(outcome)).toBe(code);
   for (const word of words) {
     if (typeof word === 'string') expect(outcome.stderr).toContain(word);
@@ -18,8 +18,8 @@ export function expectEnd(outcome: Outcome, code: number, ...words: (string | Re
  * the expected ID, every node's initial cluster state is `existing`, and exactly one etcd runs per data directory.
  * Returns the record.
  */
-export async function expectWhole(cluster: TestCluster, outcome: Outcome): Promise<RecordView> {
-  expectEnd(outcome, 0);
+export async function expectBootstrapped(cluster: TestCluster, outcome: Outcome): Promise<RecordView> {
+  expectExit(outcome, 0);
   const record = cluster.record()!;
   expect(record.completedAt, 'completedAt in the cluster record').toBeDefined();
   const { stdout } = await cluster.must(['status', '-o', 'json']);

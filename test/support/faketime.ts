@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { root } from './programs.js';
 
 /** Returns an environment that shifts the wall clock by `offset`, such as `+10s`. Throws if the library is missing. */
-export function wrongClock(offset: string): Readonly<Record<string, string>> {
+export function skewedClockEnv(offset: string): Readonly<Record<string, string>> {
   const libraries = join(root, '.cache', 'faketime', 'usr', 'lib');
   const found = (existsSync(libraries) ? readdirSync(libraries) : [])
     .map((triplet) => join(libraries, triplet, 'faketime', 'libfaketimeMT.so.1'))

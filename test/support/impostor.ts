@@ -8,13 +8,13 @@ import type { TestCluster } from './test-cluster.js';
 import type { TestNode } from './test-node.js';
 
 /** Both fields are PEM. */
-export interface Papers {
+export interface TlsIdentity {
   readonly certificate: string;
   readonly key: string;
 }
 
 /** Creates an identity that no CA of the cluster trusts. */
-export function throwAwayPapers(CN = 'nobody'): Promise<Papers> {
+export function selfSignedIdentity(CN = 'nobody'): Promise<TlsIdentity> {
   return createAuthority({
     subject: { CN, names: [] },
     key: { algo: 'ecdsa', size: 256 },
@@ -24,14 +24,14 @@ export function throwAwayPapers(CN = 'nobody'): Promise<Papers> {
 }
 
 /** The link certificate and key of an enrolled agent, as exposed by a compromised host. */
-export function papersOfAgent(node: TestNode): Papers & { readonly agentCa: string } {
-  return JSON.parse(readFileSync(join(node.stateDir, 'identity.json'), 'utf8')) as Papers & {
+export function agentTlsIdentity(node: TestNode): TlsIdentity & { readonly agentCa: string } {
+  return JSON.parse(readFileSync(join(node.stateDir, 'identity.json'), 'utf8')) as TlsIdentity & {
     agentCa: string;
   };
 }
 
 /** The link certificate and key of the coordinator, for tests in which they are stolen. */
-export function papersOfCoordinator({ stateDir }: TestCluster): Papers {
+export function coordinatorTlsIdentity({ stateDir }: TestCluster): TlsIdentity {
   const read = (name: string) => readFileSync(join(stateDir, 'link', name), 'utf8');
   return { certificate: read('coordinator.pem'), key: read('coordinator-key.pem') };
 }
@@ -41,7 +41,7 @@ export function dialRaw(
   port: number,
   path: string,
   subprotocol: string,
-  papers: Papers,
+  tlsIdentity: TlsIdentity,
   frameBytesMax = limits.frameBytesMax,
 ): Promise<LinkChannel> {
   return dialLink({
@@ -49,8 +49,8 @@ export function dialRaw(
     port,
     path,
     subprotocol,
-    certificate: papers.certificate,
-    key: papers.key,
+    certificate: tlsIdentity.certificate,
+    key: tlsIdentity.key,
     trust: { kind: 'nobody' },
     limits: { ...limits, frameBytesMax, bufferedBytesMax: 4 * frameBytesMax },
   });
@@ -60,13 +60,13 @@ export function dialRaw(
 export function listenRaw(
   port: number,
   subprotocol: string,
-  papers: Papers,
+  tlsIdentity: TlsIdentity,
   serve: (channel: LinkChannel) => void,
 ): Promise<LinkServer> {
   return listenLink({
     host: '127.0.0.1',
     port,
-    identity: { ...papers, trustedCa: undefined },
+    identity: { ...tlsIdentity, trustedCa: undefined },
     limits,
     admit: () => ({ kind: 'admit', subprotocol, serve }),
   });
@@ -86,11 +86,11 @@ export interface Relay {
 export async function relay(
   port: number,
   to: { readonly port: number; readonly path: string; readonly subprotocol: string },
-  papers: Papers,
+  tlsIdentity: TlsIdentity,
 ): Promise<Relay> {
   const frames: string[] = [];
-  const server = await listenRaw(port, to.subprotocol, await throwAwayPapers(), (near) => {
-    const dialled = dialRaw(to.port, to.path, to.subprotocol, papers);
+  const server = await listenRaw(port, to.subprotocol, await selfSignedIdentity(), (near) => {
+    const dialled = dialRaw(to.port, to.path, to.subprotocol, tlsIdentity);
     dialled.then(
       (far) => {
         near.onClose((code) => far.close(code < 3000 && code !== 1000 ? 1000 : code, ''));

@@ -14,9 +14,9 @@ export const bootstrapPhases = [
   'Wait until all members are healthy',
 ] as const;
 
-export interface Strike {
+export interface InjectedFault {
   /** True if the line appeared and `act` ran. */
-  readonly struck: boolean;
+  readonly injected: boolean;
   readonly outcome: Outcome;
 }
 
@@ -24,13 +24,13 @@ export interface Strike {
  * Runs `bootstrap --yes` and calls `act` once, when it writes the line `<phase...> ...` (`at: 'begin'`) or
  * `<phase...>: done` (`at: 'end'`).
  */
-export async function strikeAt(
+export async function injectFaultAt(
   cluster: TestCluster,
   phase: string,
   at: 'begin' | 'end',
   act: (coordinator: { kill(signal: NodeJS.Signals): void; pid: number }) => void | Promise<void>,
   more: readonly string[] = [],
-): Promise<Strike> {
+): Promise<InjectedFault> {
   const running = cluster.startCoordinator(['bootstrap', '--yes', ...more]);
   let acted: Promise<void> | undefined;
   running.onLine((line) => {
@@ -40,7 +40,7 @@ export async function strikeAt(
   });
   const outcome = await running.ended;
   await acted;
-  return { struck: acted !== undefined, outcome };
+  return { injected: acted !== undefined, outcome };
 }
 
 /** A seeded generator (mulberry32) of numbers in [0, 1), so that the timing of a failure can be reproduced. */

@@ -6,12 +6,12 @@ import { randomInt } from 'node:crypto';
 import { probeListen } from '@etcd-agent/platform';
 
 /** Each test worker has its own port range. Other concurrent runs set ETCD_AGENT_TEST_PORTS. */
-export const portsOfWorker = 2_500;
+export const portsPerWorker = 2_500;
 export const firstPort = 10_000;
 const from = Number(process.env.ETCD_AGENT_TEST_PORTS ?? firstPort);
-const lowest = from + portsOfWorker * ((Number(process.env.VITEST_POOL_ID ?? 1) - 1) % 4);
-const highest = lowest + portsOfWorker - 1;
-const given = new Set<number>();
+const lowest = from + portsPerWorker * ((Number(process.env.VITEST_POOL_ID ?? 1) - 1) % 4);
+const highest = lowest + portsPerWorker - 1;
+const allocated = new Set<number>();
 
 /** Returns `count` free ports that this process has not allocated before. */
 export async function freePorts(count: number): Promise<number[]> {
@@ -19,8 +19,8 @@ export async function freePorts(count: number): Promise<number[]> {
   for (let tries = 0; found.length < count; tries += 1) {
     if (tries > 2_000) throw new Error(`no ${count} free ports between ${lowest} and ${highest}`);
     const port = randomInt(lowest, highest);
-    if (given.has(port) || (await probeListen('127.0.0.1', port)).kind !== 'free') continue;
-    given.add(port);
+    if (allocated.has(port) || (await probeListen('127.0.0.1', port)).kind !== 'free') continue;
+    allocated.add(port);
     found.push(port);
   }
   return found;

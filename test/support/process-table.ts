@@ -65,7 +65,7 @@ export async function killAndWait(pid: number): Promise<void> {
 }
 
 /** Kills every process that mentions `dir`, and waits for all to exit. Throws if one survives. */
-export async function endProcessesOf(dir: string): Promise<void> {
+export async function killProcessesOf(dir: string): Promise<void> {
   // A process that is writing to a slow disk exits only after the write completes.
   for (const endMs = performance.now() + 30_000; performance.now() < endMs; ) {
     const left = processesOf(dir);
@@ -83,7 +83,7 @@ export async function endProcessesOf(dir: string): Promise<void> {
 }
 
 /** Synchronous variant for exit handlers. */
-export function endProcessesOfNow(dir: string): void {
+export function killProcessesOfSync(dir: string): void {
   for (let round = 0; round < 5; round += 1) for (const { pid } of processesOf(dir)) kill(pid, 'SIGKILL');
 }
 

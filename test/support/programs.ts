@@ -75,7 +75,7 @@ export function startProgram(file: string, args: readonly string[], options: Run
     stderr: () => output.stderr,
     onLine: (listener) => void listeners.push(listener),
     kill: (signal) => void child.kill(signal),
-    ended: endOf(child).then(({ code, signal }) => {
+    ended: exitOf(child).then(({ code, signal }) => {
       clearTimeout(killer);
       return { code, signal, ...output, tookMs: performance.now() - began };
     }),
@@ -96,7 +96,7 @@ export function describeOutcome({ code, signal, stdout, stderr, tookMs }: Outcom
   return `exited with ${signal ?? code} after ${Math.round(tookMs)} ms\n--- stdout\n${stdout}\n--- stderr\n${stderr}`;
 }
 
-function endOf(child: ChildProcess): Promise<{ code: number | null; signal: NodeJS.Signals | null }> {
+function exitOf(child: ChildProcess): Promise<{ code: number | null; signal: NodeJS.Signals | null }> {
   return new Promise((resolve) => {
     child.once('error', () => resolve({ code: null, signal: null }));
     child.once('close', (code, signal) => resolve({ code, signal }));

@@ -7,11 +7,11 @@ import { join, relative } from 'node:path';
 import { offlineCommands, silentContext } from '@etcd-agent/coordinator';
 import type { TestContext } from 'vitest';
 import {
+  defaultEtcdVersion,
   type EtcdBinaries,
   type EtcdVersion,
   etcdBinaries,
-  patientEtcdctl,
-  usualVersion,
+  etcdctlTimeouts,
 } from './etcd-binaries.js';
 import { freePorts } from './ports.js';
 import { killAndWait } from './process-table.js';
@@ -60,7 +60,7 @@ export interface RecordView {
 /** Creates the directory and topology file and allocates ports, without starting any process. */
 export async function testCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   const names = options.names ?? Array.from({ length: options.nodes ?? 3 }, (_, index) => `etcd${index}`);
-  const binaries = etcdBinaries(options.version ?? usualVersion);
+  const binaries = etcdBinaries(options.version ?? defaultEtcdVersion);
   const ports = await freePorts(names.length * 3);
   const dir = workspace('cluster');
   const nodes = names.map((name, index) => {
@@ -151,22 +151,24 @@ export class TestCluster {
       this.writeTopology(lines.filter((line) => !later.some((name) => line.includes(name))).join('\n'));
     }
     await init(this.context, this.topologyFile);
-    await this.giveTokens(first.map(({ name }) => name));
+    await this.installTokens(first.map(({ name }) => name));
     await this.startAgents(first);
   }
 
   /** Creates a token for each named node (default: all) and installs it as `etcd-agent enrol` does. */
-  async giveTokens(names: readonly string[] = this.nodes.map(({ name }) => name)): Promise<void> {
+  async installTokens(names: readonly string[] = this.nodes.map(({ name }) => name)): Promise<void> {
     const { token } = await offlineCommands();
     // Sequential, because a coordinator command that changes the state holds the state lock.
     for (const name of names) {
       const { table } = await token(this.context, name, { lifeMs: tokenLifeMs, replace: false });
-      await this.node(name).keepJoinToken(table!);
+      await this.node(name).installJoinToken(table!);
     }
   }
 
   async startAgents(nodes = this.nodes): Promise<void> {
-    await Promise.all(nodes.filter(({ agentRuns }) => !agentRuns).map((node) => node.startAgent()));
+    await Promise.all(
+      nodes.filter(({ agentIsRunning: agentRuns }) => !agentRuns).map((node) => node.startAgent()),
+    );
   }
 
   /** Runs `bootstrap --yes` without checking the exit code. */
@@ -195,7 +197,7 @@ export class TestCluster {
   async etcdctl(args: readonly string[], endpoints = this.nodes): Promise<Outcome> {
     const env = {
       ...(await this.etcdctlVariables()),
-      ...patientEtcdctl,
+      ...etcdctlTimeouts,
       ETCDCTL_ENDPOINTS: endpoints.map(({ clientURL }) => clientURL).join(','),
     };
     return runProgram(this.binaries.etcdctl, args, { env, timeoutMs: 90_000 });
@@ -208,19 +210,19 @@ export class TestCluster {
 
   /** Simulates a power failure on all hosts: sends SIGKILL to every agent, then to every etcd. */
   async killEverything(): Promise<void> {
-    await Promise.all(this.nodes.map((node) => node.endAgent()));
+    await Promise.all(this.nodes.map((node) => node.terminateAgent()));
     await Promise.all(this.nodes.flatMap((node) => node.etcdPids()).map(killAndWait));
   }
 
   /** Saves the on-disk state for `restoreDiskState`. No process may be running. */
-  remember(): void {
-    for (const path of this.paths) copy(path, this.aside(path));
+  saveDiskState(): void {
+    for (const path of this.paths) copy(path, this.savedPath(path));
   }
 
   /** Kills every process and restores the state that `saveDiskState` saved. */
-  async goBack(): Promise<void> {
+  async restoreDiskState(): Promise<void> {
     await this.killEverything();
-    for (const path of this.paths) copy(this.aside(path), path);
+    for (const path of this.paths) copy(this.savedPath(path), path);
   }
 
   /** Cleans up the cluster now instead of at the end of the test file. */
@@ -238,7 +240,7 @@ export class TestCluster {
     return [this.stateDir, ...ofNodes];
   }
 
-  private aside(path: string): string {
+  private savedPath(path: string): string {
     return join(this.dir, 'remembered', relative(this.dir, path));
   }
 }

@@ -81,7 +81,7 @@ export class TestNode {
     writeFileSync(this.configFile, `${lines.join('\n')}\n`);
   }
 
-  async keepJoinToken(text: string): Promise<void> {
+  async installJoinToken(text: string): Promise<void> {
     const { configSchema, pathsOf, Store } = await agentCore();
     const { stateDir, runDir } = this;
     const store = new Store(linuxFiles, pathsOf(configSchema.parse({ stateDir, runDir })));
@@ -125,12 +125,12 @@ export class TestNode {
     return this.agent;
   }
 
-  get agentRuns(): boolean {
+  get agentIsRunning(): boolean {
     return this.agent !== undefined && isRunning(this.agent);
   }
 
   /** Defaults to SIGKILL, which gives the agent no chance to clean up, as in a power failure. etcd keeps running. */
-  async endAgent(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
+  async terminateAgent(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     if (this.agent === undefined) return;
     kill(this.agent, signal);
     const pid = this.agent;

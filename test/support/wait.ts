@@ -1,7 +1,7 @@
 /** Waits for a condition, always with a timeout. */
 
 /** A poll that takes longer than this is blocked rather than using CPU. */
-const restMsMax = 1_000;
+const backoffMsMax = 1_000;
 
 /**
  * Calls `poll` every `intervalMs` until it returns a value other than undefined or false. Backs off after a slow poll,
@@ -9,23 +9,23 @@ const restMsMax = 1_000;
  */
 export async function waitFor<T>(
   what: string,
-  look: () => T | undefined | false | Promise<T | undefined | false>,
+  poll: () => T | undefined | false | Promise<T | undefined | false>,
   timeoutMs = 20_000,
-  everyMs = 40,
+  intervalMs = 40,
 ): Promise<T> {
   const deadline = performance.now() + timeoutMs;
   for (;;) {
     const beganMs = performance.now();
-    const found = await look();
+    const found = await poll();
     if (found !== undefined && found !== false) return found;
     if (performance.now() > deadline) throw new Error(`timed out after ${timeoutMs} ms waiting for: ${what}`);
-    await restAfterLook(beganMs, everyMs);
+    await sleepAfterPoll(beganMs, intervalMs);
   }
 }
 
 /** Sleeps for as long as the poll took, and at least `minimumMs`, because most polls start a process or two. */
-export function restAfterLook(beganMs: number, leastMs: number): Promise<void> {
-  return sleep(Math.max(leastMs, Math.min(performance.now() - beganMs, restMsMax)));
+export function sleepAfterPoll(beganMs: number, minimumMs: number): Promise<void> {
+  return sleep(Math.max(minimumMs, Math.min(performance.now() - beganMs, backoffMsMax)));
 }
 
 export function sleep(ms: number): Promise<void> {

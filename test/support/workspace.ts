@@ -5,7 +5,7 @@
 import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { endProcessesOf, endProcessesOfNow } from './process-table.js';
+import { killProcessesOf, killProcessesOfSync } from './process-table.js';
 
 const workspaces = new Set<string>();
 
@@ -18,7 +18,7 @@ export function workspace(prefix: string): string {
 
 /** Kills the processes of `dir` and removes it. Throws if a process survives. */
 export async function closeWorkspace(dir: string): Promise<void> {
-  await endProcessesOf(dir);
+  await killProcessesOf(dir);
   workspaces.delete(dir);
   if (process.env.ETCD_AGENT_TEST_KEEP === undefined) rmSync(dir, { recursive: true, force: true });
 }
@@ -34,6 +34,6 @@ export async function closeWorkspaces(): Promise<void> {
 
 // Also clean up if the test runner itself is terminated.
 process.on('exit', () => {
-  for (const dir of workspaces) endProcessesOfNow(dir);
+  for (const dir of workspaces) killProcessesOfSync(dir);
 });
 process.once('SIGTERM', () => process.exit(143));

@@ -11,13 +11,13 @@ const table = text.slice(text.indexOf('## Rules'), text.indexOf('## Members that
 const documented = [...table.matchAll(/^\| `(\w+)`/gm)].map((match) => match[1]);
 
 /** Named wait reasons that have no step. */
-const spoken = ['newDisk', 'corruptAlarm'];
+const waitReasons = ['newDisk', 'corruptAlarm'];
 
 it('docs/healing.md lists every healing rule in evaluation order', async () => {
   const { healRules } = await agentCore();
-  expect(documented.filter((rule) => !spoken.includes(rule!))).toEqual(Object.keys(healRules));
+  expect(documented.filter((rule) => !waitReasons.includes(rule!))).toEqual(Object.keys(healRules));
 });
 
 it('docs/healing.md lists the wait reasons that are not rules', () => {
-  expect(documented).toEqual(expect.arrayContaining(spoken));
+  expect(documented).toEqual(expect.arrayContaining(waitReasons));
 });

@@ -16,12 +16,12 @@ interface Source {
   readonly text: string;
 }
 
-interface Wall {
+interface ImportRule {
   readonly name: string;
   /** Selects the files that the rule applies to. */
   readonly of: (path: string) => boolean;
   /** Returns the offending import or text, or undefined if the file complies. */
-  readonly breach: (source: Source) => string | undefined;
+  readonly violation: (source: Source) => string | undefined;
 }
 
 const isTest = (path: string) =>
@@ -46,16 +46,16 @@ const forPlans = [
 const layers = ['cli', 'operations', 'cluster', 'store', 'base'];
 const layerOf = (path: string) => layers.findIndex((layer) => path.startsWith(`coordinator/src/${layer}/`));
 
-const walls: readonly Wall[] = [
+const rules: readonly ImportRule[] = [
   {
     name: 'every folder of the coordinator is in a layer',
     of: (path) => /^coordinator\/src\/.*\//.test(path) && !isTest(path),
-    breach: ({ path }) => (layerOf(path) === -1 ? 'no layer' : undefined),
+    violation: ({ path }) => (layerOf(path) === -1 ? 'no layer' : undefined),
   },
   {
     name: 'a layer of the coordinator imports no layer above it',
     of: (path) => layerOf(path) !== -1 && !isTest(path),
-    breach: (source) =>
+    violation: (source) =>
       imports(source, (from) => {
         const target = layerOf(join(source.path, '..', from));
         return target !== -1 && target < layerOf(source.path);
@@ -64,12 +64,14 @@ const walls: readonly Wall[] = [
   {
     name: 'only the cli layer uses the standard streams, the working directory and signals',
     of: (path) => layerOf(path) > 0 && !isTest(path),
-    breach: mentions(/\bprocess\.(std(in|out|err)|cwd|exit|on|once)\b|\bconsole\.|node:(process|readline)/),
+    violation: mentions(
+      /\bprocess\.(std(in|out|err)|cwd|exit|on|once)\b|\bconsole\.|node:(process|readline)/,
+    ),
   },
   {
     name: 'a command file takes no lock and writes neither the state nor the audit log',
     of: inFolder('coordinator/src/cli/commands'),
-    breach: (source) =>
+    violation: (source) =>
       imports(source, (from) => /\/store\/audit\/(audit|operation)\.js$/.test(from)) ??
       mentions(
         /\.(lock|whileLocked|writeJson)\(|\bStateDir\.create|\bstate\.(write|append|remove|move|makeDirectory)\(/,
@@ -81,23 +83,23 @@ const walls: readonly Wall[] = [
   {
     name: 'only the operation runner reports that nothing was changed',
     of: (path) => layerOf(path) !== -1 && !isTest(path) && !path.includes('/operations/runner/'),
-    breach: mentions(/nothing (was|has been) changed/i),
+    violation: mentions(/nothing (was|has been) changed/i),
   },
   ...['protocol', 'pki', 'etcd', 'platform', 'strict-yaml', 'offsite'].map((name) => ({
     name: `packages/${name} imports no other workspace package`,
     of: inFolder(`packages/${name}`),
-    breach: (source: Source) => imports(source, (from) => from.startsWith('@etcd-agent/')),
+    violation: (source: Source) => imports(source, (from) => from.startsWith('@etcd-agent/')),
   })),
   ...['protocol', 'pki', 'etcd', 'offsite/src/formats'].map((name) => ({
     name: `packages/${name} does no host I/O`,
     of: inFolder(`packages/${name}`),
-    breach: (source: Source) =>
+    violation: (source: Source) =>
       imports(source, (from) => /^node:(fs|net|tls|child_process|http|https|os|process)/.test(from)),
   })),
   {
     name: 'the page imports its own files, Preact and the types of the coordinator',
     of: inFolder('packages/page'),
-    breach: (source) =>
+    violation: (source) =>
       source.imports.find(
         ({ from, typeOnly }) =>
           !/^(\.|preact(\/|$))/.test(from) && !(typeOnly && from === '@etcd-agent/coordinator'),
@@ -106,23 +108,23 @@ const walls: readonly Wall[] = [
   {
     name: 'nothing imports the page',
     of: () => true,
-    breach: (source) => imports(source, (from) => from === '@etcd-agent/page'),
+    violation: (source) => imports(source, (from) => from === '@etcd-agent/page'),
   },
   onlyIn('preact', 'packages/page/'),
   {
     name: 'agent does not import coordinator',
     of: inFolder('agent'),
-    breach: (source) => imports(source, (from) => from.startsWith('@etcd-agent/coordinator')),
+    violation: (source) => imports(source, (from) => from.startsWith('@etcd-agent/coordinator')),
   },
   {
     name: 'coordinator imports agent in the playground only',
     of: (path) => inFolder('coordinator')(path) && !path.startsWith('coordinator/src/cli/playground/'),
-    breach: (source) => imports(source, (from) => from.startsWith('@etcd-agent/agent')),
+    violation: (source) => imports(source, (from) => from.startsWith('@etcd-agent/agent')),
   },
   {
     name: 'no file imports the internals of another package',
     of: () => true,
-    breach: (source) =>
+    violation: (source) =>
       imports(source, (from) => /^@etcd-agent\/(?!offsite\/formats$)[^/]+\//.test(from)) ??
       imports(
         source,
@@ -132,7 +134,7 @@ const walls: readonly Wall[] = [
   {
     name: 'a plan imports other plans, packages, types, topology values, advice and Failure',
     of: (path) => /\/plan\//.test(path) && !isTest(path),
-    breach: (source) =>
+    violation: (source) =>
       source.imports.find(
         ({ from, typeOnly }) =>
           from.startsWith('node:') || (!typeOnly && !forPlans.some((allowed) => allowed.test(from))),
@@ -141,7 +143,7 @@ const walls: readonly Wall[] = [
   {
     name: 'a plan is synchronous and uses no clock, randomness or process state',
     of: (path) => /\/plan\//.test(path) && !isTest(path),
-    breach: ({ text }) =>
+    violation: ({ text }) =>
       /\b(Date|Math\.random|process|setTimeout|async|await|Promise|console)\b/.exec(
         withoutComments(text),
       )?.[0],
@@ -153,7 +155,7 @@ const walls: readonly Wall[] = [
   {
     name: 'the age library is loaded on demand only',
     of: inFolder('packages/offsite'),
-    breach: mentions(/from 'age-encryption'/),
+    violation: mentions(/from 'age-encryption'/),
   },
   onlyIn('ws', 'packages/platform/'),
   onlyIn('pino', 'packages/platform/'),
@@ -161,20 +163,20 @@ const walls: readonly Wall[] = [
   {
     name: 'systemctl is called in one file',
     of: (path) => !isTest(path) && !path.endsWith('systemctl.ts'),
-    breach: ({ text }) => /'systemctl'/.exec(withoutComments(text))?.[0],
+    violation: ({ text }) => /'systemctl'/.exec(withoutComments(text))?.[0],
   },
   {
     name: 'next-step advice is defined only in base/advice',
     of: (path) => inFolder('coordinator/src')(path) && !path.startsWith('coordinator/src/base/advice/'),
-    breach: ({ text }) => /(?:^|[{,])\s*next:\s*\[?\s*['"`].*/m.exec(withoutComments(text))?.[0],
+    violation: ({ text }) => /(?:^|[{,])\s*next:\s*\[?\s*['"`].*/m.exec(withoutComments(text))?.[0],
   },
 ];
 
-function onlyIn(library: string, folder: string): Wall {
+function onlyIn(library: string, folder: string): ImportRule {
   return {
     name: `${library} is used in ${folder} only`,
     of: (path) => !path.startsWith(folder) && !isTest(path),
-    breach: (source) => imports(source, (from) => from === library || from.startsWith(`${library}/`)),
+    violation: (source) => imports(source, (from) => from === library || from.startsWith(`${library}/`)),
   };
 }
 
@@ -182,7 +184,7 @@ it('no source file violates an import rule', async () => {
   const sources = await sourcesOnce();
   expect(sources.length).toBeGreaterThan(80);
   expect(sources.map(({ path }) => path)).toContain('packages/page/src/main.tsx');
-  expect(breaches(sources)).toEqual([]);
+  expect(violations(sources)).toEqual([]);
 });
 
 it('product files have no import cycles, including type-only imports', async () => {
@@ -211,9 +213,9 @@ it('the folders of the agent and the coordinator have no import cycles', async (
   expect(cycles(folderGraph(planted))).toEqual(['agent/src/a > agent/src/b > agent/src/a']);
 });
 
-it.each(walls.map(({ name }) => name))('the rule applies to at least one file: %s', async (name) => {
-  const wall = walls.find((each) => each.name === name)!;
-  expect((await sourcesOnce()).filter(({ path }) => wall.of(path)).length).toBeGreaterThan(0);
+it.each(rules.map(({ name }) => name))('the rule applies to at least one file: %s', async (name) => {
+  const rule = rules.find((each) => each.name === name)!;
+  expect((await sourcesOnce()).filter(({ path }) => rule.of(path)).length).toBeGreaterThan(0);
 });
 
 it('detects planted violations, and allows type-only imports in plans', () => {
@@ -252,19 +254,21 @@ it('detects planted violations, and allows type-only imports in plans', () => {
     ['coordinator/src/x.ts', "throw new Failure({\n  what,\n  next: [\n    'look',\n  ].join(),\n});"],
   ];
   for (const [path, text] of planted)
-    expect(breaches([sourceOf(path, text)]), `${path}: ${text}`).not.toEqual([]);
+    expect(violations([sourceOf(path, text)]), `${path}: ${text}`).not.toEqual([]);
   expect(
-    breaches([sourceOf('agent/src/plan/x.ts', `// Date é\nimport type { A } from '../observe.js';`)]),
+    violations([sourceOf('agent/src/plan/x.ts', `// Date é\nimport type { A } from '../observe.js';`)]),
   ).toEqual([]);
-  expect(breaches([sourceOf('agent/src/plan/x.ts', `export type { A } from '../observe.js';`)])).toEqual([]);
+  expect(violations([sourceOf('agent/src/plan/x.ts', `export type { A } from '../observe.js';`)])).toEqual(
+    [],
+  );
 });
 
-function breaches(sources: readonly Source[]): string[] {
-  return walls.flatMap((wall) =>
+function violations(sources: readonly Source[]): string[] {
+  return rules.flatMap((rule) =>
     sources.flatMap((source) => {
-      if (!wall.of(source.path)) return [];
-      const breach = wall.breach(source);
-      return breach === undefined ? [] : [`${wall.name}: ${source.path} has ${breach}`];
+      if (!rule.of(source.path)) return [];
+      const violation = rule.violation(source);
+      return violation === undefined ? [] : [`${rule.name}: ${source.path} has ${violation}`];
     }),
   );
 }
@@ -300,11 +304,11 @@ function fileGraph(sources: readonly Source[]): Graph {
 function cycles(imported: Graph): string[] {
   const found: string[] = [];
   const done = new Set<string>();
-  const visit = (path: string, way: readonly string[]): void => {
-    const at = way.indexOf(path);
-    if (at !== -1) found.push([...way.slice(at), path].join(' > '));
+  const visit = (path: string, stack: readonly string[]): void => {
+    const at = stack.indexOf(path);
+    if (at !== -1) found.push([...stack.slice(at), path].join(' > '));
     if (at !== -1 || done.has(path)) return;
-    for (const next of imported.get(path) ?? []) visit(next, [...way, path]);
+    for (const next of imported.get(path) ?? []) visit(next, [...stack, path]);
     done.add(path);
   };
   for (const path of imported.keys()) visit(path, []);

@@ -38,10 +38,10 @@ export interface MembershipWorld {
 /** Timeouts for a started member to serve and for a learner to become promotable. */
 const startMsMax = 20_000;
 const lagMsMax = 6_000;
-const lookMs = 100;
+const pollMs = 100;
 
 /** The time after a response by which etcd's leader no longer treats the change as pending. */
-const letGoMs = 500;
+const changeSettleMs = 500;
 
 /** The results of a change that went through raft, which means that a quorum has just committed it. */
 const throughRaft = ['ok', 'conflict', 'notFound'];
@@ -78,7 +78,7 @@ export class StepRunner {
     switch (step.kind) {
       case 'wait':
         await world.wait(step.ms);
-        if (step.ms >= letGoMs) this.#justChanged = false;
+        if (step.ms >= changeSettleMs) this.#justChanged = false;
         return 'waited';
       case 'add':
       case 'remove':
@@ -154,7 +154,7 @@ export class StepRunner {
     for (;;) {
       const kind = await this.#kindOf(this.world.admin(through).memberPromote(this.#id(node)));
       if (kind !== 'notReady' || this.world.nowMs() >= endMs) return kind;
-      await this.world.wait(lookMs);
+      await this.world.wait(pollMs);
     }
   }
 
@@ -187,7 +187,7 @@ export class StepRunner {
       }
       if ((await this.#kindOf(this.world.admin(node).status())) === 'ok') return 'serving';
       if (this.world.nowMs() >= endMs) return 'not serving';
-      await this.world.wait(lookMs);
+      await this.world.wait(pollMs);
     }
   }
 

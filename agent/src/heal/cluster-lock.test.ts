@@ -4,14 +4,14 @@ import { membershipLock, underLock } from './cluster-lock.js';
 
 /** State of a fake etcd with a single lock. It counts lease grants and releases. */
 let owner: string | undefined;
-let taken: number;
+let leasesGranted: number;
 let released: number[];
 let refusal: EtcdError | undefined;
 /** The number of release attempts that fail because etcd has no leader. */
 let leaderless: number;
 beforeEach(() => {
   owner = undefined;
-  taken = 0;
+  leasesGranted = 0;
   released = [];
   refusal = undefined;
   leaderless = 0;
@@ -22,7 +22,7 @@ const admin = {
     if (refusal !== undefined) throw refusal;
     if (owner !== undefined && owner !== by) return { kind: 'busy', owner };
     owner = by;
-    const lease = ++taken;
+    const lease = ++leasesGranted;
     return {
       kind: 'held',
       release: async () => {
@@ -47,9 +47,9 @@ const lock = (by: string, act: (isLocked: boolean) => Promise<void>) =>
 it('renews the lock while the action runs and releases the latest lease', async () => {
   await lock('etcd0', async (isLocked) => {
     expect(isLocked).toBe(true);
-    await expect.poll(() => taken, { timeout: 60_000 }).toBeGreaterThan(2);
+    await expect.poll(() => leasesGranted, { timeout: 60_000 }).toBeGreaterThan(2);
   });
-  expect(released).toEqual([taken]);
+  expect(released).toEqual([leasesGranted]);
 });
 
 it('reports a lock held by another node as busy, and lets its owner reacquire it', async () => {

@@ -8,11 +8,11 @@ import { expect, onTestFinished, test } from 'vitest';
 import { type HealStepContext, healExecutors } from './execute-heal.js';
 
 /** A WAL segment header written by a real etcd, and the member it belongs to. */
-const head = Buffer.from(
+const walHeader = Buffer.from(
   '040000000000008408041000000000001f00000000000081080110d1d4d7e9061a1508bcb69eace8ce8491d60110828b9abf86d7bfab6600',
   'hex',
 );
-const itsMember = 'd622127685879b3c' as MemberId;
+const walMemberId = 'd622127685879b3c' as MemberId;
 
 test('removeReceived deletes data only if the member ID matches, and keeps quarantined data', async () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'execute-heal-'));
@@ -20,15 +20,15 @@ test('removeReceived deletes data only if the member ID matches, and keeps quara
   const at = (...names: string[]) => join(dataDir, ...names);
   for (const each of ['wal', 'snap']) mkdirSync(at('member', each), { recursive: true });
   mkdirSync(at('.quarantine-former'));
-  writeFileSync(at('member', 'wal', '0000000000000000-0000000000000000.wal'), head);
+  writeFileSync(at('member', 'wal', '0000000000000000-0000000000000000.wal'), walHeader);
   writeFileSync(at('member', 'snap', 'db'), 'received');
-  const kept: unknown[] = [];
+  const journalWrites: unknown[] = [];
   const act = {
     host: { files: linuxFiles },
     heal: {
       journal: async () => ({ stage: 'joining' }),
       async keepJournal(journal: unknown) {
-        kept.push([journal, existsSync(at('member', 'snap', 'db'))]);
+        journalWrites.push([journal, existsSync(at('member', 'snap', 'db'))]);
       },
     },
     spec: { etcd: { dataDir } },
@@ -37,8 +37,10 @@ test('removeReceived deletes data only if the member ID matches, and keeps quara
   const remove = (id: MemberId) => healExecutors.removeReceived(act, { kind: 'removeReceived', id });
   await expect(remove('8e9e05c52164694d' as MemberId)).rejects.toThrow(/refusing to delete/);
   expect(existsSync(at('member', 'snap', 'db'))).toBe(true);
-  await remove(itsMember);
+  await remove(walMemberId);
   expect(existsSync(at('member'))).toBe(false);
   expect(existsSync(at('.quarantine-former'))).toBe(true);
-  expect(kept, 'the journal is written before the deletion').toEqual([[{ stage: 'stopping' }, true]]);
+  expect(journalWrites, 'the journal is written before the deletion').toEqual([
+    [{ stage: 'stopping' }, true],
+  ]);
 });

@@ -13,7 +13,7 @@ import { Healer } from './healer.js';
  * Returns the time of the first observation when `rest` is called at startup. The fake clock advances only during
  * sleeps.
  */
-async function firstLookMs(hangsUp: boolean): Promise<number> {
+async function firstPollMs(disconnects: boolean): Promise<number> {
   const directory = mkdtempSync(join(tmpdir(), 'healer-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   let nowMs = 0;
@@ -26,9 +26,9 @@ async function firstLookMs(hangsUp: boolean): Promise<number> {
       nowMs += ms;
     },
   };
-  let looked = (_: number) => {};
+  let onPoll = (_: number) => {};
   const first = new Promise<number>((resolve) => {
-    looked = resolve;
+    onPoll = resolve;
   });
   const host = {
     clock,
@@ -45,7 +45,7 @@ async function firstLookMs(hangsUp: boolean): Promise<number> {
     store: {
       trial: async () => undefined,
       async spec() {
-        looked(nowMs);
+        onPoll(nowMs);
       },
     },
   } as unknown as AgentHost;
@@ -56,15 +56,15 @@ async function firstLookMs(hangsUp: boolean): Promise<number> {
     () => {},
     {} as WalTracker,
   );
-  const hangUp = healer.rest();
+  const disconnect = healer.rest();
   healer.start();
-  if (hangsUp) hangUp();
+  if (disconnects) disconnect();
   const atMs = await first;
   await healer.close();
   return atMs;
 }
 
 test('healing starts 500 ms after the bootstrap coordinator disconnects, or after 10 s if it never does', async () => {
-  expect(await firstLookMs(true)).toBe(500);
-  expect(await firstLookMs(false)).toBe(10_000);
+  expect(await firstPollMs(true)).toBe(500);
+  expect(await firstPollMs(false)).toBe(10_000);
 });

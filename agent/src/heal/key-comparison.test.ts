@@ -17,14 +17,14 @@ const observation = {
  * Fakes members that return the given hashes, one string per round. In "abb", etcd0 returns "a" and the others return
  * "b".
  */
-function compared(hashes: readonly string[], watchedMs = 100_000) {
-  const asked = [0, 0, 0];
+function fakeComparison(hashes: readonly string[], watchedMs = 100_000) {
+  const hashCalls = [0, 0, 0];
   const connectEtcd = async ({ endpoint }: { endpoint: string }) => ({
     status: async () => status(Number(endpoint)),
     hashKV: async () => {
       const at = Number(endpoint);
       // The first round queries only two members.
-      const round = at === 1 ? asked[at]!++ + 1 : asked[at]!++;
+      const round = at === 1 ? hashCalls[at]!++ + 1 : hashCalls[at]!++;
       return { hash: hashes[round]![at], revision: '7', compactRevision: '1' };
     },
     close() {},
@@ -34,38 +34,38 @@ function compared(hashes: readonly string[], watchedMs = 100_000) {
   const keys = new KeyComparison({ connectEtcd, clock, log: { warn() {} } } as never);
   // The other members were started a minute ago.
   nowMs = watchedMs;
-  const see = (change = {}) => keys.observe(observed(change), observation as never, {} as never);
-  return { see, asked };
+  const poll = (change = {}) => keys.observe(observed(change), observation as never, {} as never);
+  return { see: poll, asked: hashCalls };
 }
 const settled = () => new Promise((resolve) => setTimeout(resolve, 20));
 
 test('no other member is queried if the first pair has equal hashes', async () => {
-  const { see, asked } = compared(['aaa']);
-  see();
+  const { see: poll, asked: hashCalls } = fakeComparison(['aaa']);
+  poll();
   await settled();
-  expect(see()).toEqual({ kind: 'notAsked' });
-  expect(asked).toEqual([1, 0, 1]);
+  expect(poll()).toEqual({ kind: 'notAsked' });
+  expect(hashCalls).toEqual([1, 0, 1]);
 });
 
 test('an agent restart does not trigger a comparison of members that were already running', async () => {
-  const { see, asked } = compared(['aaa'], 5_000);
-  see();
+  const { see: poll, asked: hashCalls } = fakeComparison(['aaa'], 5_000);
+  poll();
   await settled();
-  expect(asked).toEqual([0, 0, 0]);
+  expect(hashCalls).toEqual([0, 0, 0]);
 });
 
 test('a mismatch in the pair triggers two full comparisons, which identify the divergent member', async () => {
-  const { see } = compared(['aab', 'aab', 'aab']);
-  see();
-  await vi.waitFor(() => expect(see()).toEqual({ kind: 'differ', others: [id(2)], agreeing: 2 }), 60_000);
+  const { see: poll } = fakeComparison(['aab', 'aab', 'aab']);
+  poll();
+  await vi.waitFor(() => expect(poll()).toEqual({ kind: 'differ', others: [id(2)], agreeing: 2 }), 60_000);
   // That member was replaced.
-  expect(see({ cluster: cluster([0, 1, 3], [0, 1, 3]) })).toEqual({ kind: 'notAsked' });
+  expect(poll({ cluster: cluster([0, 1, 3], [0, 1, 3]) })).toEqual({ kind: 'notAsked' });
 });
 
 test('a mismatch that disappears in the second comparison is not reported', async () => {
-  const { see, asked } = compared(['aab', 'aab', 'aaa']);
-  see();
+  const { see: poll, asked: hashCalls } = fakeComparison(['aab', 'aab', 'aaa']);
+  poll();
   await settled();
-  expect(see()).toEqual({ kind: 'notAsked' });
-  expect(asked).toEqual([3, 2, 3]);
+  expect(poll()).toEqual({ kind: 'notAsked' });
+  expect(hashCalls).toEqual([3, 2, 3]);
 });

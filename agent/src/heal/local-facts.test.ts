@@ -12,18 +12,18 @@ const damaged = (second: number) =>
     '',
   ].join('\n');
 
-const hostWith = (words: string) =>
-  ({ services: { logTail: async () => words }, log: { warn() {} } }) as unknown as Parameters<
+const hostWith = (logText: string) =>
+  ({ services: { logTail: async () => logText }, log: { warn() {} } }) as unknown as Parameters<
     typeof tailOfLog
   >[0];
 
 test('corruption exits are counted from zero after a repair, even if the error message is identical', async () => {
   const first = damaged(10) + damaged(11) + damaged(12);
   expect(await exitFacts(hostWith(first), '')).toMatchObject({ corruptInARow: 3, code: 'walCrc' });
-  const former = await tailOfLog(hostWith(first));
-  expect(await exitFacts(hostWith(first), former)).toMatchObject({ corruptInARow: 0 });
+  const previousTail = await tailOfLog(hostWith(first));
+  expect(await exitFacts(hostWith(first), previousTail)).toMatchObject({ corruptInARow: 0 });
   const again = first + damaged(20) + damaged(21);
-  expect(await exitFacts(hostWith(again), former)).toMatchObject({ corruptInARow: 2, code: 'walCrc' });
+  expect(await exitFacts(hostWith(again), previousTail)).toMatchObject({ corruptInARow: 2, code: 'walCrc' });
 });
 
 test('unrecognized errors and corruption count as unexplained exits, and a full disk resets the count', async () => {
@@ -41,8 +41,8 @@ test('unrecognized errors and corruption count as unexplained exits, and a full 
 });
 
 test('all exits are counted if the previous log tail is no longer in the log', async () => {
-  const former = await tailOfLog(hostWith(damaged(10)));
-  expect(await exitFacts(hostWith(damaged(20)), former)).toMatchObject({ corruptInARow: 1 });
+  const previousTail = await tailOfLog(hostWith(damaged(10)));
+  expect(await exitFacts(hostWith(damaged(20)), previousTail)).toMatchObject({ corruptInARow: 1 });
   expect(await tailOfLog(hostWith('panic: somewhere\n'))).toBe('');
 });
 

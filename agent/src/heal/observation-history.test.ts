@@ -27,7 +27,7 @@ function observation(index?: number, { reads = true } = {}): Observation {
 }
 
 /** Adds an observation with zero duration. */
-function see(observationHistory: ObservationHistory, seen: Observation, nowMs: number): void {
+function addObservation(observationHistory: ObservationHistory, seen: Observation, nowMs: number): void {
   observationHistory.add(seen, nowMs, nowMs);
 }
 
@@ -51,47 +51,47 @@ it("a condition's duration starts from zero if the agent stalled during the poll
 describe('a raft log position', () => {
   it('is recorded only after a later read through the member succeeds', () => {
     const observationHistory = new ObservationHistory([]);
-    see(observationHistory, observation(5), 0);
+    addObservation(observationHistory, observation(5), 0);
     expect(observationHistory.positions()).toEqual([]);
-    see(observationHistory, observation(9, { reads: false }), 60_000);
+    addObservation(observationHistory, observation(9, { reads: false }), 60_000);
     expect(observationHistory.positions()).toEqual([]);
-    see(observationHistory, observation(10), 61_000);
+    addObservation(observationHistory, observation(10), 61_000);
     expect(observationHistory.positions()).toEqual([{ memberId, term: '2', index: '9' }]);
   });
 
   it('is not recorded if the member has since lost it', () => {
     const observationHistory = new ObservationHistory([]);
-    see(observationHistory, observation(9), 0);
-    see(observationHistory, observation(8), 2_000);
+    addObservation(observationHistory, observation(9), 0);
+    addObservation(observationHistory, observation(8), 2_000);
     expect(observationHistory.positions()).toEqual([]);
   });
 
   it('is not recorded for an unreachable member, which may not have persisted it', () => {
     const observationHistory = new ObservationHistory([]);
-    see(observationHistory, observation(5), 0);
-    see(observationHistory, observation(), 60_000);
+    addObservation(observationHistory, observation(5), 0);
+    addObservation(observationHistory, observation(), 60_000);
     expect(observationHistory.positions()).toEqual([]);
   });
 
   it('seen just before an outage is recorded when the member returns', () => {
     const observationHistory = new ObservationHistory([]);
-    see(observationHistory, observation(5), 0);
-    see(observationHistory, observation(7, { reads: false }), 2_000);
-    see(observationHistory, observation(), 6_000);
-    see(observationHistory, observation(20), 60_000);
+    addObservation(observationHistory, observation(5), 0);
+    addObservation(observationHistory, observation(7, { reads: false }), 2_000);
+    addObservation(observationHistory, observation(), 6_000);
+    addObservation(observationHistory, observation(20), 60_000);
     expect(observationHistory.positions()).toEqual([{ memberId, term: '2', index: '7' }]);
   });
 
   it('is never replaced by a lower one', () => {
     const observationHistory = new ObservationHistory([{ memberId, term: '2', index: '50' }]);
-    see(observationHistory, observation(5), 0);
-    see(observationHistory, observation(6), 20_000);
+    addObservation(observationHistory, observation(5), 0);
+    addObservation(observationHistory, observation(6), 20_000);
     expect(observationHistory.positions()).toEqual([{ memberId, term: '2', index: '50' }]);
   });
 
   it('is not confirmed by an overlapping poll whose read started earlier', () => {
     const observationHistory = new ObservationHistory([]);
-    see(observationHistory, observation(5), 1_000);
+    addObservation(observationHistory, observation(5), 1_000);
     observationHistory.add(observation(5), 2_000, 900);
     expect(observationHistory.positions()).toEqual([]);
     observationHistory.add(observation(5), 3_000, 1_000);

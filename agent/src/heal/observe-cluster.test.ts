@@ -6,13 +6,13 @@ import { BackgroundProbe } from './background-probe.js';
 import { type ObservationOptions, observeCluster } from './observe-cluster.js';
 
 test('a slow etcd is not treated as unresponsive after it starts', async () => {
-  const slowly = async <T>(answer: T) => {
+  const delayed = async <T>(answer: T) => {
     await systemClock.sleep(200);
     return answer;
   };
   const admin = {
-    status: () => slowly({ memberId: 'a1' }),
-    memberList: () => slowly([]),
+    status: () => delayed({ memberId: 'a1' }),
+    memberList: () => delayed([]),
   } as unknown as EtcdAdmin;
   let wake = () => {};
   const woken = new Promise<void>((resolve) => {

@@ -19,7 +19,7 @@ beforeEach(() => {
 afterEach(() => rmSync(directory, { recursive: true }));
 
 /** Returns the quarantines that survive pruning. Each is 100 KiB, and `ageDays` is the time since its repair finished. */
-async function left(
+async function remainingAfterPrune(
   repairs: readonly { readonly names: readonly string[]; readonly ageDays: number }[],
   policy: { readonly quarantineMs?: number; readonly quarantineBytesMax?: number } = {},
 ): Promise<string[]> {
@@ -47,7 +47,7 @@ it('keeps all quarantines that are within the age and size limits', async () => 
     { names: ['a', 'b'], ageDays: 6 },
     { names: ['c'], ageDays: 0 },
   ];
-  expect(await left(repairs)).toEqual(['a', 'b', 'c']);
+  expect(await remainingAfterPrune(repairs)).toEqual(['a', 'b', 'c']);
 });
 
 it('keeps the newest quarantine regardless of age', async () => {
@@ -55,7 +55,7 @@ it('keeps the newest quarantine regardless of age', async () => {
     { names: ['a'], ageDays: 9 },
     { names: ['b'], ageDays: 8 },
   ];
-  expect(await left(repairs)).toEqual(['b']);
+  expect(await remainingAfterPrune(repairs)).toEqual(['b']);
 });
 
 it('keeps only the original data and the last attempt of an old repair with several attempts', async () => {
@@ -63,12 +63,12 @@ it('keeps only the original data and the last attempt of an old repair with seve
     { names: ['former'], ageDays: 9 },
     { names: ['had', 'try-1', 'try-2', 'try-3'], ageDays: 8 },
   ];
-  expect(await left(repairs)).toEqual(['had', 'try-3']);
+  expect(await remainingAfterPrune(repairs)).toEqual(['had', 'try-3']);
 });
 
 it('keeps older quarantines, newest first, up to the size limit', async () => {
   const repairs = ['a', 'b', 'c', 'd'].map((name) => ({ names: [name], ageDays: 1 }));
-  expect(await left(repairs, { quarantineBytesMax: 250 * kib })).toEqual(['b', 'c', 'd']);
+  expect(await remainingAfterPrune(repairs, { quarantineBytesMax: 250 * kib })).toEqual(['b', 'c', 'd']);
 });
 
 it('keeps the newest existing quarantine if a newer one has already been deleted', async () => {

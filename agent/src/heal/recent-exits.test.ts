@@ -3,44 +3,49 @@ import { expect, test, vi } from 'vitest';
 import { observed } from './plan/testdata/observed-states.js';
 import { RecentExits } from './recent-exits.js';
 
-const run = (words: string) =>
-  `Starting etcd.service - etcd...\n${words}\netcd.service: Main process exited, code=exited, status=2/INVALIDARGUMENT\n`;
+const run = (logText: string) =>
+  `Starting etcd.service - etcd...\n${logText}\netcd.service: Main process exited, code=exited, status=2/INVALIDARGUMENT\n`;
 const failed = { ...observed().service, kind: 'failed', forMs: 100 } as const;
 
 /** A fake host with the given etcd log and WAL contents, and no database. */
-function hostWith(words: string, readRange: (path: string) => Promise<Uint8Array>) {
+function hostWith(logText: string, readRange: (path: string) => Promise<Uint8Array>) {
   const files = { list: async () => ['0000000000000000-0000000000000000.wal'], readRange };
   const log = { warn() {}, error() {} };
-  return { files, log, services: { logTail: async () => words }, clock: { monotonicMs: () => 0 } };
+  return { files, log, services: { logTail: async () => logText }, clock: { monotonicMs: () => 0 } };
 }
-const endsOf = (host: ReturnType<typeof hostWith>) => new RecentExits(host as never);
+const recentExitsOf = (host: ReturnType<typeof hostWith>) => new RecentExits(host as never);
 
 test('three exits with unrecognized errors trigger a file inspection, and damage counts as corruption', async () => {
   const unknown = run('panic: runtime error: invalid memory address or nil pointer dereference');
-  const twice = endsOf(hostWith(unknown.repeat(2), async () => new Uint8Array(100)));
+  const twice = recentExitsOf(hostWith(unknown.repeat(2), async () => new Uint8Array(100)));
   await twice.observe('/data', failed, '1');
-  const ends = endsOf(hostWith(unknown.repeat(3), async () => new Uint8Array(100)));
-  await ends.observe('/data', failed, '1');
-  expect(ends.facts()).toMatchObject({ corruptInARow: 0 });
+  const threeExits = recentExitsOf(hostWith(unknown.repeat(3), async () => new Uint8Array(100)));
+  await threeExits.observe('/data', failed, '1');
+  expect(threeExits.facts()).toMatchObject({ corruptInARow: 0 });
   await vi.waitFor(
-    () => expect(ends.facts()).toEqual({ corruptInARow: 3, code: 'foundDamaged', text: 'its WAL is empty' }),
+    () =>
+      expect(threeExits.facts()).toEqual({
+        corruptInARow: 3,
+        code: 'foundDamaged',
+        text: 'its WAL is empty',
+      }),
     60_000,
   );
   expect(twice.facts()).toMatchObject({ corruptInARow: 0 });
-  ends.forget();
-  expect(ends.facts()).toMatchObject({ corruptInARow: 0 });
+  threeExits.forget();
+  expect(threeExits.facts()).toMatchObject({ corruptInARow: 0 });
 });
 
 test('an address fault counts as corruption only if the database can be read without an I/O error', async () => {
   const fault = run('unexpected fault address 0x7f00\nfatal error: fault').repeat(3);
-  const whole = endsOf(hostWith(fault, async () => new Uint8Array(100)));
-  await whole.observe('/data', failed, '1');
-  expect(whole.facts()).toMatchObject({ corruptInARow: 2, code: 'boltFault' });
+  const readable = recentExitsOf(hostWith(fault, async () => new Uint8Array(100)));
+  await readable.observe('/data', failed, '1');
+  expect(readable.facts()).toMatchObject({ corruptInARow: 2, code: 'boltFault' });
   await vi.waitFor(
-    () => expect(whole.facts()).toMatchObject({ corruptInARow: 3, code: 'boltFault' }),
+    () => expect(readable.facts()).toMatchObject({ corruptInARow: 3, code: 'boltFault' }),
     60_000,
   );
-  const failing = endsOf(
+  const failing = recentExitsOf(
     hostWith(fault, async (path) => {
       throw new FileError('read', path, 'EIO', 'i/o error');
     }),
@@ -60,7 +65,7 @@ const earlier = fatal('an earlier failure');
 /** Returns a function that appends to the log, advances the clock and observes the given exit. */
 function crashLoop() {
   let [log, nowMs] = ['', 0];
-  const exits = endsOf({
+  const exits = recentExitsOf({
     ...hostWith('', async () => new Uint8Array()),
     services: { logTail: async () => log },
     clock: { monotonicMs: () => nowMs },

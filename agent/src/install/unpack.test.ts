@@ -150,14 +150,14 @@ describe('a malicious or invalid file', () => {
   });
 
   it('that is truncated or has a corrupt byte is rejected or yields an intact etcd binary', async () => {
-    const whole = readFileSync(await archive(...release));
+    const original = readFileSync(await archive(...release));
     await fc.assert(
       fc.asyncProperty(
-        fc.nat(whole.length - 1),
+        fc.nat(original.length - 1),
         fc.boolean(),
         fc.integer({ min: 1, max: 255 }),
         async (at, cut, flip) => {
-          const bytes = Buffer.from(cut ? whole.subarray(0, at) : whole);
+          const bytes = Buffer.from(cut ? original.subarray(0, at) : original);
           if (!cut) bytes[at]! ^= flip;
           rmSync(into, { recursive: true });
           mkdirSync(into);

@@ -76,13 +76,13 @@ afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
 describe('data directory classification', () => {
   it('distinguishes a missing directory, an empty one and an empty file system from foreign data', async () => {
-    expect(await judge()).toEqual({ kind: 'missing' });
+    expect(await classify()).toEqual({ kind: 'missing' });
     mkdirSync(dataDir());
-    expect(await judge()).toEqual({ kind: 'empty' });
+    expect(await classify()).toEqual({ kind: 'empty' });
     mkdirSync(join(dataDir(), 'lost+found'));
-    expect(await judge()).toEqual({ kind: 'empty' });
+    expect(await classify()).toEqual({ kind: 'empty' });
     writeFileSync(join(dataDir(), 'precious'), '1');
-    expect(await judge()).toMatchObject({ kind: 'foreign', why: expect.stringContaining('precious') });
+    expect(await classify()).toMatchObject({ kind: 'foreign', why: expect.stringContaining('precious') });
   });
 
   it.each([
@@ -93,7 +93,7 @@ describe('data directory classification', () => {
     mkdirSync(join(dataDir(), link, '..'), { recursive: true });
     mkdirSync(join(dataDir(), '..', 'empty'));
     symlinkSync(target === '../empty' ? join(dataDir(), '..', 'empty') : target, join(dataDir(), link));
-    expect(await judge()).toEqual({ kind: 'unknown', why: expect.stringContaining(link) });
+    expect(await classify()).toEqual({ kind: 'unknown', why: expect.stringContaining(link) });
   });
 
   it('fails with EACCES instead of reporting no WAL if the directory is inaccessible', async () => {
@@ -109,13 +109,13 @@ describe('data directory classification', () => {
 
   it('treats a regular file at the path as foreign', async () => {
     writeFileSync(dataDir(), '');
-    expect(await judge()).toMatchObject({ kind: 'foreign' });
+    expect(await classify()).toMatchObject({ kind: 'foreign' });
   });
 
   it('treats a claimed directory without a WAL as ours', async () => {
     await claimDataDir(host, spec(), undefined);
     mkdirSync(join(dataDir(), 'member', 'snap'), { recursive: true });
-    expect(await judge()).toMatchObject({ kind: 'ours', bootstrapId, wal: { kind: 'none' } });
+    expect(await classify()).toMatchObject({ kind: 'ours', bootstrapId, wal: { kind: 'none' } });
   });
 
   it('treats a different directory at the claimed path as foreign', async () => {
@@ -124,14 +124,14 @@ describe('data directory classification', () => {
     renameSync(dataDir(), join(dir, 'held'));
     mkdirSync(dataDir());
     writeFileSync(join(dataDir(), 'precious'), '1');
-    expect(await judge()).toMatchObject({ kind: 'foreign' });
+    expect(await classify()).toMatchObject({ kind: 'foreign' });
   });
 
   it('treats an unreadable WAL in an unclaimed directory as foreign', async () => {
     const wal = join(dataDir(), 'member', 'wal');
     mkdirSync(wal, { recursive: true });
     writeFileSync(join(wal, '0000000000000000-0000000000000000.wal'), 'not a WAL');
-    expect(await judge()).toMatchObject({ kind: 'foreign' });
+    expect(await classify()).toMatchObject({ kind: 'foreign' });
   });
 });
 
@@ -242,7 +242,7 @@ describe('quarantining a data directory', () => {
     writeFileSync(join(dataDir(), 'something'), 'kept');
     const record = (await host.store.dataDirRecord())!;
     await host.store.saveDataDirRecord({ ...record, stage: 'retired' });
-    expect(await judge()).toMatchObject({ kind: 'ours', bootstrapId });
+    expect(await classify()).toMatchObject({ kind: 'ours', bootstrapId });
     const { movedTo } = await quarantine(host, bootstrapId);
     expect(readFileSync(join(movedTo!, 'something'), 'utf8')).toBe('kept');
   });
@@ -256,7 +256,7 @@ function dataDir(): string {
   return join(dir, 'data');
 }
 
-async function judge() {
+async function classify() {
   const [record, known] = await Promise.all([host.store.dataDirRecord(), host.store.spec()]);
   return classifyDataDir(linuxFiles, { dataDir: dataDir() }, { record, spec: known });
 }

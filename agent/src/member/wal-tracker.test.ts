@@ -20,11 +20,11 @@ const memberId = '8e9e05c52164694d' as MemberId;
 function world() {
   const dir = mkdtempSync(join(tmpdir(), 'seen-log-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
-  const clearance = join(dir, 'cleared');
+  const diskVerifiedPath = join(dir, 'cleared');
   const host = {
     files: linuxFiles,
     clock: systemClock,
-    paths: { diskVerified: clearance, observedLog: join(dir, 'seen-log') },
+    paths: { diskVerified: diskVerifiedPath, observedLog: join(dir, 'seen-log') },
     machine: { bootId: async () => bootId },
   } as unknown as ConstructorParameters<typeof WalTracker>[0];
   const dataDir = join(dir, 'data');
@@ -32,20 +32,20 @@ function world() {
   mkdirSync(join(dataDir, 'member', 'wal'), { recursive: true });
   writeFileSync(wal, 'the beginning');
   // Write the record as the agent does before starting etcd.
-  writeFileSync(clearance, diskVerifiedText({ bootId, mark: undefined }));
-  const marked = async () => (await readDiskVerified(linuxFiles, clearance))?.mark;
-  return { host, clearance, dataDir, wal, marked, serving: { pid: 1, dataDir, memberId } };
+  writeFileSync(diskVerifiedPath, diskVerifiedText({ bootId, mark: undefined }));
+  const marked = async () => (await readDiskVerified(linuxFiles, diskVerifiedPath))?.mark;
+  return { host, clearance: diskVerifiedPath, dataDir, wal, marked, serving: { pid: 1, dataDir, memberId } };
 }
 
 test('the disk verification record tracks the WAL of a serving etcd and is not recreated once deleted', async () => {
-  const { host, clearance, wal, marked, serving } = world();
+  const { host, clearance: diskVerifiedPath, wal, marked, serving } = world();
   const log = new WalTracker(host);
   await log.follow(serving);
   expect(await marked()).toMatchObject({ member: memberId, offset: 0 });
   appendFileSync(wal, ' and what was acknowledged');
   await log.follow(serving);
   expect(await marked()).toMatchObject({ offset: 'the beginning and what was acknowledged'.length - 16 });
-  rmSync(clearance);
+  rmSync(diskVerifiedPath);
   await log.follow(serving);
   expect(await marked()).toBeUndefined();
   expect(await log.isCut(serving.dataDir, memberId, false)).toBe(false);
@@ -85,43 +85,43 @@ test('a full disk preserves the existing WAL mark and does not fail the poll', a
 });
 
 test('a WAL truncated under a running etcd is detected and does not update the WAL mark', async () => {
-  const { host, clearance, wal, serving } = world();
+  const { host, clearance: diskVerifiedPath, wal, serving } = world();
   const log = new WalTracker(host);
   appendFileSync(wal, ' and what was acknowledged');
   await log.follow(serving);
-  const before = readFileSync(clearance, 'utf8');
+  const before = readFileSync(diskVerifiedPath, 'utf8');
   truncateSync(wal, 'the beginning'.length);
   await log.follow(serving);
   // The same applies to a newly started agent.
   const next = new WalTracker(host);
   await next.takeOver();
   await next.follow(serving);
-  expect(readFileSync(clearance, 'utf8')).toBe(before);
+  expect(readFileSync(diskVerifiedPath, 'utf8')).toBe(before);
   expect(await next.isCut(serving.dataDir, memberId, false)).toBe(true);
   expect(await next.isCut(serving.dataDir, 'another' as MemberId, false)).toBe(false);
   expect(next.hasForgotten(memberId)).toBe(false);
 });
 
 test('a WAL corrupted under a running etcd does not update the WAL mark, even after an agent restart', async () => {
-  const { host, clearance, wal, serving } = world();
+  const { host, clearance: diskVerifiedPath, wal, serving } = world();
   appendFileSync(wal, ' and what was acknowledged');
   const log = new WalTracker(host);
   await log.follow(serving);
-  const { sum } = (await readDiskVerified(linuxFiles, clearance))!.mark!;
+  const { sum } = (await readDiskVerified(linuxFiles, diskVerifiedPath))!.mark!;
   expect(sum).toMatch(/^[0-9a-f]{40}$/);
-  const before = readFileSync(clearance, 'utf8');
+  const before = readFileSync(diskVerifiedPath, 'utf8');
   writeFileSync(wal, readFileSync(wal, 'utf8').replace('the beginning', 'the beginninG'));
   appendFileSync(wal, ', and more');
   const next = new WalTracker(host);
   await next.takeOver();
   for (let times = 0; times < 2; times++) await next.follow(serving);
-  expect(readFileSync(clearance, 'utf8')).toBe(before);
+  expect(readFileSync(diskVerifiedPath, 'utf8')).toBe(before);
   expect(await next.isCut(serving.dataDir, memberId, false)).toBe(true);
   expect(next.hasForgotten(memberId)).toBe(false);
 });
 
 test('an etcd that truncates its WAL on restart is flagged as having lost entries until it is approved', async () => {
-  const { host, clearance, wal, serving } = world();
+  const { host, clearance: diskVerifiedPath, wal, serving } = world();
   const log = new WalTracker(host);
   appendFileSync(wal, ' and what was acknowledged');
   await log.follow(serving);
@@ -130,7 +130,7 @@ test('an etcd that truncates its WAL on restart is flagged as having lost entrie
   await log.follow({ ...serving, pid: 2 });
   expect(log.hasForgotten(memberId)).toBe(true);
   // The operator approves starting etcd on the remaining data.
-  writeFileSync(clearance, '\n');
+  writeFileSync(diskVerifiedPath, '\n');
   await log.follow({ ...serving, pid: 3 });
   expect(log.hasForgotten(memberId)).toBe(false);
   expect(await log.isCut(serving.dataDir, memberId, false)).toBe(false);
@@ -162,21 +162,21 @@ test('a WAL mark from before a reboot is ignored, because a power failure discar
 });
 
 test('a new agent detects a truncated WAL even if the disk verification record was deleted', async () => {
-  const { host, clearance, wal, serving } = world();
+  const { host, clearance: diskVerifiedPath, wal, serving } = world();
   const log = new WalTracker(host);
   appendFileSync(wal, ' and what was acknowledged');
   await log.follow(serving);
   // etcd has exited, and its unit found the WAL shorter than the agent last observed.
   truncateSync(wal, 'the beginning'.length);
-  rmSync(clearance);
+  rmSync(diskVerifiedPath);
   expect(await log.isCut(serving.dataDir, memberId, false)).toBe(true);
   const next = new WalTracker(host);
   await next.takeOver();
   expect(await next.isCut(serving.dataDir, memberId, false)).toBe(true);
   // The operator approves starting etcd on the remaining data. Later agent processes must respect that.
-  writeFileSync(clearance, '\n');
+  writeFileSync(diskVerifiedPath, '\n');
   await next.follow({ ...serving, pid: 2 });
-  rmSync(clearance);
+  rmSync(diskVerifiedPath);
   const last = new WalTracker(host);
   await last.takeOver();
   expect(await last.isCut(serving.dataDir, memberId, false)).toBe(false);

@@ -5,13 +5,13 @@ import { operationHandlers } from './operation-handlers.js';
 
 /** Creates an agent whose spec read blocks until `release` is called, then finds no active operation. */
 function slowAgent() {
-  let looks = 0;
+  let specReads = 0;
   let release = () => {};
   const released = new Promise<void>((resolve) => {
     release = resolve;
   });
   const spec = async () => {
-    looks += 1;
+    specReads += 1;
     await released;
     return undefined;
   };
@@ -23,20 +23,20 @@ function slowAgent() {
     reconciler: {},
   } as unknown as CallContext;
   const place = (operation: string) => operationHandlers['operation.place']({ operation }, context);
-  return { place, release, looks: () => looks };
+  return { place, release, looks: () => specReads };
 }
 
 it('concurrent operation.place calls for the same operation run once and share the result', async () => {
-  const { place, release, looks } = slowAgent();
+  const { place, release, looks: specReads } = slowAgent();
   const asked = [place('one'), place('one')];
   const ended = Promise.allSettled(asked);
   release();
   const [first, second] = await ended;
   expect(first).toMatchObject({ status: 'rejected', reason: { kind: 'refused' } });
   expect(second).toEqual(first);
-  expect(looks()).toBe(1);
+  expect(specReads()).toBe(1);
   await place('one').catch(() => {});
-  expect(looks(), 'a later call runs again').toBe(2);
+  expect(specReads(), 'a later call runs again').toBe(2);
 });
 
 it('operation.place for another operation fails as busy and names the running one', async () => {

@@ -12,10 +12,10 @@ type Method = keyof typeof handlers;
  * Calls a method on an agent with the given observed state and no member spec. Returns the response and the recorded
  * events.
  */
-async function call(method: Method, params: object, seen: ObservedState | undefined) {
+async function call(method: Method, params: object, state: ObservedState | undefined) {
   const events: unknown[][] = [];
   const healer = {
-    assess: async () => (seen === undefined ? undefined : { observed: seen }),
+    assess: async () => (state === undefined ? undefined : { observed: state }),
     spec: async () => undefined,
     objectionToStart: async () => undefined,
     events: { record: async (...event: unknown[]) => void events.push(event) },
@@ -44,8 +44,8 @@ it.each([
   [false, 'not replaced'],
   [true, 'would not be replaced'],
 ])('a replacement refused by a guard is recorded with the reason (dry run: %s)', async (dryRun, what) => {
-  const seen = observed({ cluster: cluster([0, 1, 2], [0]) });
-  const { answer, events } = await call('member.replace', { dryRun, by: 'ann' }, seen);
+  const state = observed({ cluster: cluster([0, 1, 2], [0]) });
+  const { answer, events } = await call('member.replace', { dryRun, by: 'ann' }, state);
   expect(answer).toMatchObject({ accepted: false });
   expect(events).toEqual([
     [
@@ -60,9 +60,9 @@ it.each([
 });
 
 it('an accepted replacement records one event, and its dry run records none', async () => {
-  const seen = observed({ cluster: cluster([0, 1, 2], [0, 1, 2]) });
-  expect((await call('member.replace', { dryRun: true, by: 'ann' }, seen)).events).toEqual([]);
-  const { events } = await call('member.replace', { dryRun: false, by: 'ann' }, seen);
+  const state = observed({ cluster: cluster([0, 1, 2], [0, 1, 2]) });
+  expect((await call('member.replace', { dryRun: true, by: 'ann' }, state)).events).toEqual([]);
+  const { events } = await call('member.replace', { dryRun: false, by: 'ann' }, state);
   expect(events).toEqual([['operator', 'replaceMember', 'requested by ann']]);
 });
 

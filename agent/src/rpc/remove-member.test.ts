@@ -8,8 +8,8 @@ import { cluster, id } from '../heal/plan/testdata/observed-states.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { removeMember } from './remove-member.js';
 
-const whole = cluster([0, 1, 2], [0, 2]);
-const without = cluster([0, 2], [0, 2]);
+const withMember = cluster([0, 1, 2], [0, 2]);
+const withoutMember = cluster([0, 2], [0, 2]);
 const unsettled = new EtcdError('unhealthyCluster', 'https://10.0.0.0:2379', 'unhealthy cluster');
 
 interface World {
@@ -18,16 +18,16 @@ interface World {
   /** Lock holders for successive attempts. The lock is free afterward. */
   readonly holders?: readonly string[];
   /** Cluster states for successive observations. The last state repeats. */
-  readonly looks?: readonly ClusterFacts[];
+  readonly observations?: readonly ClusterFacts[];
   /** The observation after which the agent is suspended for a minute. */
   readonly sleepsAfter?: number;
 }
 
 /** Sets up the agent on etcd2 to remove etcd1. */
-function world({ answers = [], holders = [], looks = [whole], sleepsAfter }: World) {
-  const told: string[] = [];
+function world({ answers = [], holders = [], observations = [withMember], sleepsAfter }: World) {
+  const eventLines: string[] = [];
   const evidences: Evidence[] = [];
-  let [sent, locks, looked, nowMs] = [0, 0, 0, 0];
+  let [sent, locks, observationCount, nowMs] = [0, 0, 0, 0];
   const admin = {
     async lock() {
       const owner = holders[locks];
@@ -42,18 +42,18 @@ function world({ answers = [], holders = [], looks = [whole], sleepsAfter }: Wor
   };
   const healer = {
     async assess() {
-      const facts = looks[Math.min(looked, looks.length - 1)]!;
-      looked += 1;
+      const facts = observations[Math.min(observationCount, observations.length - 1)]!;
+      observationCount += 1;
       const list = facts.kind === 'known' ? facts.members : undefined;
       const endpoints = [{ node: 'etcd0', admin, list, status: { memberId: id(0), leader: id(0) } }];
       const atMs = nowMs;
-      if (looked === sleepsAfter) nowMs += 60_000;
+      if (observationCount === sleepsAfter) nowMs += 60_000;
       return { spec: { node: 'etcd2' }, observation: { endpoints }, observed: { cluster: facts }, atMs };
     },
     whyOld: ({ atMs }: { atMs: number }) => (nowMs > atMs ? 'it is old' : undefined),
     events: {
       async record(kind: string, rule: string, text: string, evidence: Evidence = {}) {
-        told.push(`${kind} ${rule}: ${text}`);
+        eventLines.push(`${kind} ${rule}: ${text}`);
         evidences.push(evidence);
       },
     },
@@ -71,20 +71,20 @@ function world({ answers = [], holders = [], looks = [whole], sleepsAfter }: Wor
     log: { warn() {} },
   } as unknown as AgentHost;
   const run = (dryRun = false) => removeMember({ id: id(1), dryRun, by: 'ann' }, host, healer);
-  return { run, told, evidences, seen: () => ({ sent, nowMs }) };
+  return { run, told: eventLines, evidences, seen: () => ({ sent, nowMs }) };
 }
 
 it('removes the member and records an event', async () => {
-  const { run, told, seen } = world({});
+  const { run, told: eventLines, seen } = world({});
   expect(await run()).toMatchObject({ removed: true, guards: [{ guard: 'quorum', ok: true }] });
-  expect(told).toEqual([`operator removeMember: member ${id(1)} removed by ann`]);
+  expect(eventLines).toEqual([`operator removeMember: member ${id(1)} removed by ann`]);
   expect(seen()).toEqual({ sent: 1, nowMs: 0 });
 });
 
 it('sends no removal on a dry run or if a guard fails', async () => {
   const dry = world({});
   expect(await dry.run(true)).toMatchObject({ removed: false });
-  const refused = world({ looks: [cluster([0, 1, 2], [0])] });
+  const refused = world({ observations: [cluster([0, 1, 2], [0])] });
   expect(await refused.run()).toMatchObject({ removed: false, guards: [{ guard: 'quorum', ok: false }] });
   expect([dry.seen().sent, refused.seen().sent]).toEqual([0, 0]);
 });
@@ -93,10 +93,10 @@ it.each([
   [false, 'not removed'],
   [true, 'would not be removed'],
 ])('records a quorum guard refusal with the voter counts (dry run: %s)', async (dryRun, what) => {
-  const { run, told, evidences } = world({ looks: [cluster([0, 1, 2], [0])] });
+  const { run, told: eventLines, evidences } = world({ observations: [cluster([0, 1, 2], [0])] });
   await run(dryRun);
   const reason = '1 of 3 voters healthy without this member, 2 needed';
-  expect(told).toEqual([
+  expect(eventLines).toEqual([
     `operator removeMember: member ${id(1)} ${what} (requested by ann): quorum: ${reason}`,
   ]);
   expect(evidences).toEqual([{ by: 'ann', quorum: reason }]);
@@ -109,14 +109,14 @@ it('retries while etcd reports an unhealthy cluster', async () => {
 });
 
 it("stops retrying after 8 s and reports etcd's error", async () => {
-  const { run, told, seen } = world({ answers: Array.from({ length: 100 }, () => unsettled) });
+  const { run, told: eventLines, seen } = world({ answers: Array.from({ length: 100 }, () => unsettled) });
   const { removed, guards } = await run();
   expect([removed, guards.at(-1)]).toEqual([
     false,
     { guard: 'etcd', ok: false, reason: expect.stringContaining('unhealthy cluster') },
   ]);
   expect(seen().nowMs).toBe(8_000);
-  expect(told).toEqual([
+  expect(eventLines).toEqual([
     expect.stringMatching(
       /^operator removeMember: member .* not removed \(requested by ann\): etcd: .*unhealthy cluster/,
     ),
@@ -135,14 +135,21 @@ it('waits for a briefly held lock and for a temporarily unreadable member list',
   const locked = world({ holders: ['etcd0'] });
   expect(await locked.run()).toMatchObject({ removed: true });
   const unread: ClusterFacts = { kind: 'unknown', why: 'no leader', answering: 1 };
-  const unreadable = world({ answers: [unsettled], looks: [whole, whole, unread, unread, whole] });
+  const unreadable = world({
+    answers: [unsettled],
+    observations: [withMember, withMember, unread, unread, withMember],
+  });
   expect(await unreadable.run()).toMatchObject({ removed: true });
 });
 
 it('reports success if the member is already gone before a retry', async () => {
-  const { run, told, seen } = world({ answers: [unsettled], looks: [whole, whole, whole, without] });
+  const {
+    run,
+    told: eventLines,
+    seen,
+  } = world({ answers: [unsettled], observations: [withMember, withMember, withMember, withoutMember] });
   expect(await run()).toMatchObject({ removed: true });
-  expect([seen().sent, told.length]).toEqual([1, 1]);
+  expect([seen().sent, eventLines.length]).toEqual([1, 1]);
 });
 
 it('sends no removal based on an observation from before the agent was suspended', async () => {
@@ -155,13 +162,13 @@ it('sends no removal based on an observation from before the agent was suspended
 });
 
 it('refuses if the member is not listed or the member list is unreadable', async () => {
-  await expect(world({ looks: [without] }).run()).rejects.toMatchObject({
+  await expect(world({ observations: [withoutMember] }).run()).rejects.toMatchObject({
     kind: 'refused',
     message: expect.stringContaining(id(1)),
     hint: 'coordinator member list',
   });
   const unread: ClusterFacts = { kind: 'unknown', why: 'no leader', answering: 1 };
-  await expect(world({ looks: [unread] }).run()).rejects.toMatchObject({
+  await expect(world({ observations: [unread] }).run()).rejects.toMatchObject({
     kind: 'refused',
     message: expect.stringContaining(unread.why),
     hint: 'coordinator status',

@@ -119,9 +119,11 @@ class Source {
       await this.call('kv/range', { ...all, revision: earlier }),
     ];
     const leases = this.ctl('lease', 'list').match(/^[0-9a-f]{8,}$/gm) ?? [];
-    const told = leases.map((id) => this.ctl('lease', 'timetolive', id).replace(/remaining\(\d+s\)/, ''));
+    const leaseTtls = leases.map((id) =>
+      this.ctl('lease', 'timetolive', id).replace(/remaining\(\d+s\)/, ''),
+    );
     const { revision } = now.header as { revision: string };
-    return { revision, now: now.kvs, before: before.kvs, leases: told.sort() };
+    return { revision, now: now.kvs, before: before.kvs, leases: leaseTtls.sort() };
   }
 
   /** Returns the state as reported by the member. */
@@ -144,7 +146,7 @@ describe.each(versions)('a snapshot of etcd %s', (version) => {
   let host: AgentHost;
   let source: Source;
   let file: string;
-  let was: ReturnType<Source['state']>;
+  let sourceState: ReturnType<Source['state']>;
   const trial = (path: string) =>
     ({ file: path, checksum: 'right', directory: join(home, 'trial') }) as const;
 
@@ -157,14 +159,14 @@ describe.each(versions)('a snapshot of etcd %s', (version) => {
     source.ctl('del', '/key/3');
     file = join(home, 'saved.db');
     source.ctl('snapshot', 'save', file);
-    was = source.state();
+    sourceState = source.state();
     await source.stop();
   });
   afterAll(() => rmSync(home, { recursive: true }));
 
   it("matches the source member's keys, revision and hash in a test restore", async () => {
     const content = await testRestore(host, trial(file));
-    expect(content).toMatchObject({ ...was, keys: 6, compactRevision: '-1' });
+    expect(content).toMatchObject({ ...sourceState, keys: 6, compactRevision: '-1' });
     expect(existsSync(join(home, 'trial'))).toBe(false);
     expect(await processesWithArgument(`--data-dir=${join(home, 'trial')}`)).toEqual([]);
   });
@@ -172,7 +174,7 @@ describe.each(versions)('a snapshot of etcd %s', (version) => {
   it('passes a test restore with the same keys on every newer minor version', async () => {
     for (const newer of versions.filter((each) => each > version))
       expect(await testRestore(hostWith(newer, home), trial(file)), newer).toMatchObject({
-        revision: was.revision,
+        revision: sourceState.revision,
         keys: 6,
       });
   });
@@ -294,7 +296,7 @@ describe.each(versions)('a snapshot of etcd %s', (version) => {
     copyFileSync(file, join(home, 'again.db'));
     const left = spawn(
       join(programs, version, 'etcd'),
-      [`--data-dir=${dataDir}`, ...leftURLs(await freeLoopbackPorts(2))],
+      [`--data-dir=${dataDir}`, ...listenFlags(await freeLoopbackPorts(2))],
       { stdio: 'ignore' },
     );
     const ended = once(left, 'exit');
@@ -305,7 +307,7 @@ describe.each(versions)('a snapshot of etcd %s', (version) => {
   });
 });
 
-function leftURLs([client, peer]: number[]): string[] {
+function listenFlags([client, peer]: number[]): string[] {
   const url = `http://127.0.0.1:${client}`;
   return [
     `--listen-client-urls=${url}`,

@@ -5,8 +5,8 @@ import { type NotifierOptions, startNotifier } from './notify-systemd.js';
 const watchdogMs = 90_000;
 
 /** Starts a notifier on a clock that advances one second per step, and records its messages as [second, message]. */
-function telling(change: Partial<NotifierOptions> = {}) {
-  const said: [number, Record<string, string>][] = [];
+function startTestNotifier(change: Partial<NotifierOptions> = {}) {
+  const messages: [number, Record<string, string>][] = [];
   const logged: string[] = [];
   let nowMs = 0;
   let wake = () => {};
@@ -20,24 +20,24 @@ function telling(change: Partial<NotifierOptions> = {}) {
         wake = resolve;
       }),
   };
-  const state = { turnedMs: () => nowMs, status: 'healthy', disk: undefined as string | undefined };
+  const state = { heartbeatMs: () => nowMs, status: 'healthy', disk: undefined as string | undefined };
   const log = (_fields: object | string, message?: string) => logged.push(message ?? '');
-  const tell = startNotifier({
+  const notifier = startNotifier({
     clock,
     log: { warn: log, error: log },
     notify: async (message) => {
-      said.push([nowMs / 1_000, { ...message }]);
+      messages.push([nowMs / 1_000, { ...message }]);
     },
     watchdogMs,
-    heartbeats: () => [{ loop: 'healing', atMs: state.turnedMs() }],
+    heartbeats: () => [{ loop: 'healing', atMs: state.heartbeatMs() }],
     statusLine: () => state.status,
     waitingForDisk: () => state.disk,
     ...change,
   });
   const settle = () => new Promise((resolve) => setImmediate(resolve));
   return {
-    tell,
-    said,
+    tell: notifier,
+    said: messages,
     logged,
     state,
     async seconds(count: number) {
@@ -48,77 +48,77 @@ function telling(change: Partial<NotifierOptions> = {}) {
         await settle();
       }
     },
-    pings: () => said.filter(([, message]) => message.WATCHDOG === '1').map(([second]) => second),
+    pings: () => messages.filter(([, message]) => message.WATCHDOG === '1').map(([second]) => second),
   };
 }
 
 test('READY is sent immediately and with every ping, three times per watchdog interval', async () => {
-  const { said, pings, seconds } = telling();
+  const { said: messages, pings, seconds } = startTestNotifier();
   await seconds(100);
-  expect(said[0]).toEqual([0, { READY: '1', WATCHDOG: '1', STATUS: 'healthy' }]);
-  expect(said.every(([, message]) => message.READY === '1')).toBe(true);
+  expect(messages[0]).toEqual([0, { READY: '1', WATCHDOG: '1', STATUS: 'healthy' }]);
+  expect(messages.every(([, message]) => message.READY === '1')).toBe(true);
   // Older systemd versions may drop the first pings.
   expect(pings()).toEqual([0, 1, 2, 32, 62, 92]);
 });
 
 test('a status change is sent promptly, and frequent changes are throttled', async () => {
-  const { said, state, seconds } = telling();
+  const { said: messages, state, seconds } = startTestNotifier();
   await seconds(10);
   state.status = 'repairing';
   await seconds(1);
-  expect(said.at(-1)).toEqual([11, expect.objectContaining({ STATUS: 'repairing' })]);
-  const before = said.length;
+  expect(messages.at(-1)).toEqual([11, expect.objectContaining({ STATUS: 'repairing' })]);
+  const before = messages.length;
   for (let at = 0; at < 30; at += 1) {
     state.status = `repairing ${at}`;
     await seconds(1);
   }
-  expect(said.length - before).toBeLessThanOrEqual(10);
+  expect(messages.length - before).toBeLessThanOrEqual(10);
 });
 
 test('a stalled loop stops the watchdog pings and is reported in the status and the log', async () => {
-  const { said, logged, state, pings, seconds } = telling();
+  const { said: messages, logged, state, pings, seconds } = startTestNotifier();
   await seconds(5);
-  state.turnedMs = () => 5_000;
+  state.heartbeatMs = () => 5_000;
   await seconds(600);
   const last = pings().at(-1)!;
   expect(last).toBeGreaterThan(5 + 2 * 90);
   expect(last).toBeLessThanOrEqual(5 + 3 * 90);
-  expect(said.at(-1)![1]).toEqual({ STATUS: expect.stringContaining('watchdog will restart') });
+  expect(messages.at(-1)![1]).toEqual({ STATUS: expect.stringContaining('watchdog will restart') });
   expect(logged).toHaveLength(1);
 });
 
 test('a clock jump, such as after a machine is suspended, is not treated as a hang', async () => {
-  const { said, logged, state, seconds } = telling();
+  const { said: messages, logged, state, seconds } = startTestNotifier();
   await seconds(5);
-  state.turnedMs = () => -3_600_000;
+  state.heartbeatMs = () => -3_600_000;
   await seconds(3);
-  const before = said.length;
-  state.turnedMs = () => 8_000;
+  const before = messages.length;
+  state.heartbeatMs = () => 8_000;
   await seconds(60);
   expect(logged).toEqual([]);
-  expect(said.length).toBeGreaterThan(before);
+  expect(messages.length).toBeGreaterThan(before);
 });
 
 test('pings continue while a loop is blocked on disk I/O, because a restart would not help', async () => {
-  const { said, state, pings, seconds } = telling();
-  state.turnedMs = () => 0;
+  const { said: messages, state, pings, seconds } = startTestNotifier();
+  state.heartbeatMs = () => 0;
   state.disk = 'libuv-worker';
   await seconds(600);
   expect(pings().at(-1)).toBeGreaterThan(565);
-  expect(said.at(-1)![1].STATUS).toContain('blocked on disk I/O');
+  expect(messages.at(-1)![1].STATUS).toContain('blocked on disk I/O');
 });
 
 test('STOPPING is the last message sent', async () => {
-  const { said, tell, seconds } = telling();
+  const { said: messages, tell: notifier, seconds } = startTestNotifier();
   await seconds(3);
-  await tell.stop();
+  await notifier.stop();
   await seconds(100);
-  expect(said.at(-1)).toEqual([3, { STOPPING: '1', STATUS: expect.any(String) }]);
+  expect(messages.at(-1)).toEqual([3, { STOPPING: '1', STATUS: expect.any(String) }]);
 });
 
 test('a failing notification is logged once and retried', async () => {
   let tries = 0;
-  const { logged, seconds } = telling({
+  const { logged, seconds } = startTestNotifier({
     notify: async () => {
       tries += 1;
       throw new Error('systemd-notify could not be started');

@@ -1,29 +1,29 @@
 import { expect, test } from 'vitest';
 import { findStall } from './stalled-loops.js';
 
-const turns = (localMs: number, healingMs: number) => [
+const heartbeats = (localMs: number, healingMs: number) => [
   { loop: 'local files', atMs: localMs },
   { loop: 'healing', atMs: healingMs },
 ];
-const calm = () => undefined;
+const noDiskWait = () => undefined;
 
 test('no stall is reported while the loops run, even if the disk is slow', () => {
-  expect(findStall(turns(900, 500), 1_000, 500, () => 'libuv-worker')).toEqual({ kind: 'none' });
+  expect(findStall(heartbeats(900, 500), 1_000, 500, () => 'libuv-worker')).toEqual({ kind: 'none' });
 });
 
 test('a single stalled loop is reported as a hang, and every stalled loop is named', () => {
-  expect(findStall(turns(999, 400), 1_000, 500, calm)).toEqual({
+  expect(findStall(heartbeats(999, 400), 1_000, 500, noDiskWait)).toEqual({
     kind: 'hangs',
     why: expect.stringContaining('from the healing loop for'),
   });
-  expect(findStall(turns(0, 0), 1_000, 500, calm)).toMatchObject({
+  expect(findStall(heartbeats(0, 0), 1_000, 500, noDiskWait)).toMatchObject({
     kind: 'hangs',
     why: expect.stringMatching(/local files.*healing/),
   });
 });
 
 test('a loop blocked on disk I/O is not reported as a hang', () => {
-  expect(findStall(turns(0, 999), 1_000, 500, () => 'libuv-worker')).toEqual({
+  expect(findStall(heartbeats(0, 999), 1_000, 500, () => 'libuv-worker')).toEqual({
     kind: 'waitsForDisk',
     why: expect.stringContaining('libuv-worker'),
   });

@@ -39,7 +39,7 @@ export function recordOf(nodes: readonly NodeAddress[], completed: boolean): Clu
 }
 
 /** Builds the observed state of a healthy, running node in `record`, with overrides from `change`. */
-export function snapshotOf(
+export function observationOf(
   nodeAddress: NodeAddress,
   record: ClusterRecord,
   change: Partial<NodeObservation> = {},
@@ -93,7 +93,7 @@ export function healthy(count: number, change: Partial<Situation> = {}): Situati
   const all = nodeAddresses(count);
   const record = recordOf(all, true);
   return {
-    nodes: all.map((nodeAddress) => linked(snapshotOf(nodeAddress, record), nodeAddress)),
+    nodes: all.map((nodeAddress) => linked(observationOf(nodeAddress, record), nodeAddress)),
     record,
     reset: false,
     specsDiffer: false,
@@ -140,8 +140,8 @@ const serviceKinds = [
 ] as const;
 
 function node(nodeAddress: NodeAddress, record: ClusterRecord): fc.Arbitrary<NodeSituation> {
-  const well = snapshotOf(nodeAddress, record);
-  const spec = well.spec.kind === 'present' ? well.spec : undefined;
+  const healthyNode = observationOf(nodeAddress, record);
+  const spec = healthyNode.spec.kind === 'present' ? healthyNode.spec : undefined;
   const snapshot = fc
     .record({
       spec: fc.oneof(
@@ -161,19 +161,19 @@ function node(nodeAddress: NodeAddress, record: ClusterRecord): fc.Arbitrary<Nod
       ),
       service: fc.constantFrom(...serviceKinds).map((kind) => ({ kind })),
       dataDir: dataDir(record, spec!.memberId),
-      certificates: fc.subarray([...well.certificates]),
+      certificates: fc.subarray([...healthyNode.certificates]),
       files: fc.constantFrom({ kind: 'intact' } as const, { kind: 'lost', why: 'no keys' } as const),
     })
-    .map((change) => linked(snapshotOf(nodeAddress, record, change), nodeAddress));
+    .map((change) => linked(observationOf(nodeAddress, record, change), nodeAddress));
   return fc.oneof(
     { weight: 4, arbitrary: snapshot },
-    { weight: 2, arbitrary: fc.constant(linked(well, nodeAddress)) },
+    { weight: 2, arbitrary: fc.constant(linked(healthyNode, nodeAddress)) },
     { weight: 1, arbitrary: fc.constant<NodeSituation>({ nodeAddress, kind: 'toEnrol' }) },
   );
 }
 
 /** Randomly marks nodes as removed or reinstalled, which only happens after bootstrap completes. */
-function afterwards(record: ClusterRecord): fc.Arbitrary<ClusterRecord> {
+function withLaterChanges(record: ClusterRecord): fc.Arbitrary<ClusterRecord> {
   // Skip clusters with fewer than three members, because agents refuse to remove a member from them.
   if (record.completedAt === undefined || record.members.length < 3) return fc.constant(record);
   const some = fc.oneof(
@@ -199,7 +199,7 @@ export const anySituation: fc.Arbitrary<Situation> = fc.integer({ min: 1, max: 5
       );
       return fc.record({
         nodes: fc.tuple(...all.map((nodeAddress) => node(nodeAddress, bare))),
-        record: fc.option(afterwards(bare), { nil: undefined, freq: 4 }),
+        record: fc.option(withLaterChanges(bare), { nil: undefined, freq: 4 }),
         reset: fc.boolean(),
         specsDiffer: fc.constant(specsDiffer),
         settingsDiffer: fc.constant(specsDiffer && settingsDiffer),

@@ -12,7 +12,7 @@ const codesOf = (log: string) =>
  * The fault injected before each run in the testdata/ends logs. The logs are consecutive runs of real etcd, with paths
  * and long stack traces trimmed.
  */
-const wounds = {
+const faults = {
   'a flipped byte in the WAL': 'walCrc',
   'a WAL record length past the end of the file': 'walCrc',
   'a WAL of zeros': 'walMissing',
@@ -48,8 +48,8 @@ describe('exit classification of real etcd logs', () => {
     'identifies each injected fault in the log of %s',
     (name) => {
       const codes = codesOf(logOf(name));
-      expect(Object.fromEntries(Object.keys(wounds).map((wound, at) => [wound, codes[at]]))).toEqual(wounds);
-      expect(codes).toHaveLength(Object.keys(wounds).length);
+      expect(Object.fromEntries(Object.keys(faults).map((wound, at) => [wound, codes[at]]))).toEqual(faults);
+      expect(codes).toHaveLength(Object.keys(faults).length);
     },
   );
 
@@ -64,7 +64,7 @@ describe('exit classification of real etcd logs', () => {
       };
       // This run was stopped before etcd had installed its signal handlers.
       const stopped = name === '3.5.30-zap' ? { SIGTERM: 'unknown' } : {};
-      const expected = Object.values({ ...wounds, ...served, ...stopped });
+      const expected = Object.values({ ...faults, ...served, ...stopped });
       // 3.5 logs its command line before validating flags, so the two flag errors count as separate runs.
       expected.splice(expected.indexOf('flags'), 0, 'flags');
       expect(codes).toEqual(expected);
@@ -103,13 +103,13 @@ describe('exit classification', () => {
   const warning = (text: string) => `2026-01-02 03:04:05.678901 W | ${text}`;
 
   it('ignores warnings from a running etcd', () => {
-    const said = [
+    const warnings = [
       'snap: cannot read the snapshot: snap: crc mismatch',
       'rafthttp: tocommit(9) is out of range',
       'read /var/lib/etcd: permission denied',
       'rafthttp: failed to dial 5b17807ef916029a on stream Message (the member has been permanently removed from the cluster)',
     ];
-    expect(codesOf([banner, ...said.map(warning)].join('\n'))).toEqual(['running']);
+    expect(codesOf([banner, ...warnings.map(warning)].join('\n'))).toEqual(['running']);
   });
 
   it('reports an I/O error instead of corruption if the disk has reported errors', () => {
@@ -150,8 +150,12 @@ describe('exit classification', () => {
   });
 
   it('classifies each run in a log independently', () => {
-    const died = [banner, critical('etcdmain: walpb: crc mismatch')];
-    expect(codesOf([...died, ...died, banner].join('\n'))).toEqual(['walCrc', 'walCrc', 'running']);
+    const crashedRun = [banner, critical('etcdmain: walpb: crc mismatch')];
+    expect(codesOf([...crashedRun, ...crashedRun, banner].join('\n'))).toEqual([
+      'walCrc',
+      'walCrc',
+      'running',
+    ]);
     expect(codesOf([banner, warning('x'), banner, warning('y')].join('\n'))).toEqual(['unknown', 'running']);
   });
 
@@ -183,7 +187,7 @@ describe('exit classification', () => {
 
 describe('exit causes', () => {
   it('count as corruption only if the data is damaged', () => {
-    const known = [...new Set(Object.values(wounds))].filter((code) => code !== 'running');
+    const known = [...new Set(Object.values(faults))].filter((code) => code !== 'running');
     expect(known.filter((code) => isCorruption(code as never))).toEqual([
       'walCrc',
       'walMissing',

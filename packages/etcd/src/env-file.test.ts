@@ -5,7 +5,7 @@ import { parseEnvFile, quoteEnvValue, replaceValues } from './env-file.js';
 const valuesOf = (text: string) => Object.fromEntries(parseEnvFile(text).values);
 
 /** Fragments that are tricky to parse in combination. Any text built from them must survive an edit. */
-const nasty = fc
+const trickyText = fc
   .array(
     fc.constantFrom(
       'A',
@@ -111,7 +111,7 @@ describe('environment files', () => {
 
   it('replacing a value in arbitrary text changes only that variable', () => {
     fc.assert(
-      fc.property(nasty, nasty, (before, after) => {
+      fc.property(trickyText, trickyText, (before, after) => {
         const text = `${before}\nSTATE="new"\n${after}`;
         const old = parseEnvFile(text);
         fc.pre(old.values.has('STATE'));

@@ -6,7 +6,7 @@ import { hashAt } from './hash-at.js';
 const live: KeyHash = { hash: 7, revision: '90', compactRevision: '90' };
 
 /** An idle member compacted at its latest revision, 90. `atCompacted` handles explicit requests for that revision. */
-function resting(atCompacted: () => KeyHash) {
+function idleMember(atCompacted: () => KeyHash) {
   return {
     status: async () => ({ revision: '90' }) as never,
     preload: async () => {},
@@ -16,7 +16,7 @@ function resting(atCompacted: () => KeyHash) {
 
 describe('the hash at a latest revision that was compacted', () => {
   it('is returned even if etcd rejects an explicit request for that revision', async () => {
-    const admin = resting(() => {
+    const admin = idleMember(() => {
       throw new EtcdError('compacted', 'https://a:2379', 'mvcc: required revision has been compacted');
     });
     expect(await hashAt(admin, '90')).toEqual(live);
@@ -25,7 +25,7 @@ describe('the hash at a latest revision that was compacted', () => {
   it('is the current hash, not the one that the member cached during compaction', async () => {
     expect(
       await hashAt(
-        resting(() => ({ ...live, hash: 8, compactRevision: '40' })),
+        idleMember(() => ({ ...live, hash: 8, compactRevision: '40' })),
         '90',
       ),
     ).toEqual(live);

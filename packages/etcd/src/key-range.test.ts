@@ -12,7 +12,7 @@ import {
 const bytes = (...values: number[]) => Uint8Array.of(...values);
 const key = fc.uint8Array({ minLength: 1, maxLength: 4 });
 /** Half of the bytes are boundary values, which exercise the carry when computing a range end. */
-const oddKey = fc
+const boundaryKey = fc
   .array(fc.oneof(fc.constantFrom(0, 0xfe, 0xff), fc.nat(255)), { maxLength: 4 })
   .map((each) => bytes(...each));
 const startsWith = (text: Uint8Array, prefix: Uint8Array) =>
@@ -35,7 +35,7 @@ it.each<[string, Uint8Array, KeyRange]>([
 
 it('a key is in a prefix range if and only if it starts with the prefix', () => {
   fc.assert(
-    fc.property(oddKey, key, oddKey, (prefix, any, tail) => {
+    fc.property(boundaryKey, key, boundaryKey, (prefix, any, tail) => {
       const below = Buffer.concat([prefix, tail]);
       for (const each of [any, below])
         if (each.length > 0) expect(isInRange(each, prefixRange(prefix))).toBe(startsWith(each, prefix));
@@ -66,15 +66,15 @@ it('application key ranges cover each requested key once and exclude /etcd-agent
   );
   const some = fc.oneof(
     near.map((text) => Buffer.from(text)),
-    oddKey,
+    boundaryKey,
   );
   fc.assert(
     fc.property(fc.array(some, { maxLength: 4 }), fc.oneof(some, key), (prefixes, wanted) => {
       fc.pre(wanted.length > 0);
       const ranges = prefixes.map(prefixRange);
       const found = applicationKeyRanges(ranges).filter((range) => isInRange(wanted, range)).length;
-      const isAsked = ranges.some((range) => isInRange(wanted, range));
-      expect(found).toBe(isAsked && !isInRange(wanted, own) ? 1 : 0);
+      const isRequested = ranges.some((range) => isInRange(wanted, range));
+      expect(found).toBe(isRequested && !isInRange(wanted, own) ? 1 : 0);
     }),
     { numRuns: 2_000 },
   );

@@ -21,7 +21,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
   (version) => {
     let bytes: Buffer;
     let path = '';
-    let told: Awaited<ReturnType<RealMember['admin']['status']>>;
+    let reported: Awaited<ReturnType<RealMember['admin']['status']>>;
     let member: RealMember;
 
     beforeAll(async () => {
@@ -34,8 +34,8 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       await member.admin.put('large', 'y'.repeat(50_000));
       await member.admin.delete('key/3');
       path = join(settings!.dataDir, 'member', 'snap', 'db');
-      await untilWritten(path, (await member.admin.status()).revision);
-      told = await member.admin.status();
+      await waitUntilFlushed(path, (await member.admin.status()).revision);
+      reported = await member.admin.status();
       await member.kill();
       bytes = readFileSync(path);
     });
@@ -44,12 +44,12 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
     it('has the revision, raft index, members and cluster version that the member reported', async () => {
       const backend = await readBackend(readAtOf(bytes));
       expect(backend).toMatchObject({
-        revision: told.revision,
+        revision: reported.revision,
         clusterVersion: `${version.split('.').slice(0, 2).join('.')}.0`,
         alarms: [],
         members: [
           {
-            id: told.memberId,
+            id: reported.memberId,
             name: member.settings.name,
             peerURLs: member.settings.initialAdvertisePeerURLs,
             role: 'voter',
@@ -57,8 +57,8 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
         ],
       });
       expect(Number(backend.consistentIndex)).toBeGreaterThan(150);
-      expect(Number(backend.consistentIndex)).toBeLessThanOrEqual(Number(told.raftIndex));
-      if (version.startsWith('3.5')) expect(backend.term).toBe(told.raftTerm);
+      expect(Number(backend.consistentIndex)).toBeLessThanOrEqual(Number(reported.raftIndex));
+      if (version.startsWith('3.5')) expect(backend.term).toBe(reported.raftTerm);
     });
 
     it('has the checksum that etcdutl or etcdctl reports', async () => {
@@ -97,7 +97,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
  * Waits until everything is flushed to the file. etcd commits and syncs every 100 ms, and the cluster version may be
  * set up to five seconds after startup.
  */
-async function untilWritten(path: string, revision: string): Promise<void> {
+async function waitUntilFlushed(path: string, revision: string): Promise<void> {
   for (const end = performance.now() + 30_000; ; ) {
     // A read that races with a write may be inconsistent.
     const found = await readBackend(readAtOf(readFileSync(path))).catch((error: unknown) => String(error));

@@ -17,7 +17,7 @@ const certificates = makeCertificates(root);
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 /** Binary keys. `a` followed by 0xff exercises the carry when computing the end of a prefix range. */
-const odd = [
+const binaryKeys = [
   '61',
   '61ff',
   '61ff00',
@@ -36,18 +36,18 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
   (version) => {
     let members: RealMember[] = [];
     let keys: KeyClient;
-    let room: MaintenanceClient;
+    let maintenance: MaintenanceClient;
 
     beforeAll(async () => {
       members = await startCluster(version, 1, join(root, version), certificates);
       const endpoint = members[0]!.settings.advertiseClientURLs[0]!;
       const connection = { endpoint, ...certificates.client, deadlineMs };
       keys = await connectKeys({ ...connection, answerBytesMax: 64 * 1024 });
-      room = await connectMaintenance(connection);
+      maintenance = await connectMaintenance(connection);
     });
     afterAll(async () => {
       keys.close();
-      room.close();
+      maintenance.close();
       await Promise.all(members.map((member) => member.end()));
     });
 
@@ -58,16 +58,16 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
     };
 
     it('can be counted, paged in order, read and deleted with binary keys and empty values', async () => {
-      for (const key of odd)
+      for (const key of binaryKeys)
         await put(members[0]!, key, key.length === 1 ? Buffer.alloc(0) : Buffer.of(0, 0xff));
-      expect(await pageOf('')).toEqual([...odd].sort(compareKeys).map((key) => key.toString('hex')));
+      expect(await pageOf('')).toEqual([...binaryKeys].sort(compareKeys).map((key) => key.toString('hex')));
       expect(await pageOf('61')).toEqual(['61', '61ff', '61ff00', '61ffff']);
       expect(await pageOf('61ff')).toEqual(['61ff', '61ff00', '61ffff']);
       expect(await pageOf('ff')).toEqual(['ff', 'ffff']);
       const { count, revision } = await keys.count(everything, '0');
-      expect(count).toBe(odd.length);
+      expect(count).toBe(binaryKeys.length);
       const first = await keys.page(everything, 2, revision);
-      expect({ keys: first.keys.length, count: first.count }).toEqual({ keys: 2, count: odd.length });
+      expect({ keys: first.keys.length, count: first.count }).toEqual({ keys: 2, count: binaryKeys.length });
       expect(first.keys[0]).toMatchObject({ version: '1', lease: '0' });
       expect([...(await keys.read(Buffer.of(0xff)))!.value]).toEqual([]);
       expect([...(await keys.read(Buffer.of(0xff, 0xff)))!.value]).toEqual([0, 0xff]);
@@ -77,7 +77,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       for (const range of applicationKeyRanges([everything])) await keys.deleteRange(range);
       expect(await pageOf('')).toEqual(['2f657463642d6167656e742f78']);
       // All keys still exist at the earlier revision.
-      expect((await keys.count(everything, revision)).count).toBe(odd.length);
+      expect((await keys.count(everything, revision)).count).toBe(binaryKeys.length);
     });
 
     it('have their lease reported, either in the page or by the lease listing', async () => {
@@ -87,12 +87,12 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       await raw.kv.put({ key: Buffer.from('leaseless'), value: Buffer.alloc(0) });
       raw.close();
       const { keys: found } = await keys.page(prefixRange(Buffer.from('lease')), 10, '0');
-      const beside = await keys.leases();
-      const told = found.map(({ key, lease }) => [
+      const leasesByKey = await keys.leases();
+      const reported = found.map(({ key, lease }) => [
         Buffer.from(key).toString(),
-        beside.get(leasedKey(key)) ?? lease,
+        leasesByKey.get(leasedKey(key)) ?? lease,
       ]);
-      expect(told).toEqual([
+      expect(reported).toEqual([
         ['leased', BigInt(ID).toString(16)],
         ['leaseless', '0'],
       ]);
@@ -112,17 +112,17 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
     it('have their old revisions reclaimed by compaction and defragmentation', async () => {
       for (let at = 0; at < 40; at += 1)
         await put(members[0]!, Buffer.from('big'), Buffer.alloc(256 * 1024, at));
-      const before = await room.sizes();
+      const before = await maintenance.sizes();
       const { revision } = await keys.count(everything, '0');
-      await expect(room.compact(String(Number(revision) + 1), deadlineMs)).rejects.toMatchObject({
+      await expect(maintenance.compact(String(Number(revision) + 1), deadlineMs)).rejects.toMatchObject({
         kind: 'futureRevision',
       });
-      await room.compact(revision, deadlineMs);
-      await expect(room.compact(revision, deadlineMs)).rejects.toMatchObject({ kind: 'compacted' });
+      await maintenance.compact(revision, deadlineMs);
+      await expect(maintenance.compact(revision, deadlineMs)).rejects.toMatchObject({ kind: 'compacted' });
       await expect(keys.count(everything, '1')).rejects.toMatchObject({ kind: 'compacted' });
       // Allow extra time: this rewrites the whole database and syncs it to disk.
-      await room.defragment(60_000);
-      const after = await room.sizes();
+      await maintenance.defragment(60_000);
+      const after = await maintenance.sizes();
       expect(before.fileBytes).toBeGreaterThan(8 * 1024 * 1024);
       expect(after.fileBytes).toBeLessThan(before.fileBytes / 4);
       if (version.startsWith('3.3.')) expect(after.usedBytes).toBeUndefined();

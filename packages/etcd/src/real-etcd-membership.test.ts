@@ -38,7 +38,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
      * right after another ("ignoring conf change", seen in 2 of 4,800 pairs) and never responds to it. A read forces
      * one pass through the leader's loop. The agent does the same before each change.
      */
-    const changing = async (at: number): Promise<EtcdAdmin> => {
+    const settledAdmin = async (at: number): Promise<EtcdAdmin> => {
       await admin(at).linearizableRead();
       return admin(at);
     };
@@ -59,9 +59,9 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       let startedMs = 0;
       await follower.kill();
       try {
-        await expect.poll(() => isGone(followerId, leader), { timeout: 20_000 }).toBe(true);
+        await expect.poll(() => isPeerInactive(followerId, leader), { timeout: 20_000 }).toBe(true);
         for (let calls = 1; calls <= 2; calls++) {
-          await expectKind(leader.admin.memberAdd([nobody], role), 'unhealthyCluster');
+          await expectKind(leader.admin.memberAdd([unusedPeerUrl], role), 'unhealthyCluster');
           await expect.poll(() => rejections(leader), { timeout: 20_000 }).toBe(calls);
         }
         expect(await leader.admin.memberList({ linearizable: true })).toHaveLength(3);
@@ -72,7 +72,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       await waitForHealthyMember(follower.admin);
       // The member has been back for less than five seconds, unless its restart was slow.
       if (performance.now() - startedMs < 3_000)
-        await expectKind(leader.admin.memberAdd([nobody], role), 'unhealthyCluster');
+        await expectKind(leader.admin.memberAdd([unusedPeerUrl], role), 'unhealthyCluster');
       else
         process.stderr.write(
           `etcd ${text}: the restart was too slow to check the five-second health interval\n`,
@@ -125,7 +125,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
     });
 
     it('transfers leadership only if the request is sent to the leader', async () => {
-      await underOneLeader(members, async (leader) => {
+      await withStableLeader(members, async (leader) => {
         const [next, other] = members.filter((each) => each !== leader) as [RealMember, RealMember];
         const { memberId: otherId } = await other.admin.status();
         await expectKind(next.admin.moveLeader(otherId), 'notLeader');
@@ -143,14 +143,14 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
     });
 
     it.runIf(!learners)('without learner support gets no voter when a learner is requested', async () => {
-      await expectKind(admin(0).memberAdd([nobody], 'learner'), 'other', /does not support learners/);
+      await expectKind(admin(0).memberAdd([unusedPeerUrl], 'learner'), 'other', /does not support learners/);
       expect(await admin(0).memberList({ linearizable: true })).toHaveLength(3);
     });
 
     it('adds a member, which starts and becomes a voter, and then removes it', async () => {
       const [peer, client] = await freePorts(2);
       const url = `https://127.0.0.1:${peer}`;
-      const added = await untilAdded(admin(0), url, role);
+      const added = await addWhenHealthy(admin(0), url, role);
       const entry: Member = { id: added.id, name: '', peerURLs: [url], clientURLs: [], role, started: false };
       expect(added.members.find(({ id }) => id === added.id)).toEqual(entry);
       expect(added.members).toHaveLength(4);
@@ -160,15 +160,15 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       }
 
       newcomer = await startNewcomer(text, added.members, members, [peer!, client!]);
-      await untilAnswers(newcomer.admin);
+      await waitUntilResponding(newcomer.admin);
       const status = await newcomer.admin.status();
       expect(status).toMatchObject({ memberId: added.id, isLearner: learners });
       if (learners) {
         await expectKind(newcomer.admin.linearizableRead(), 'learner');
         await expectKind(newcomer.admin.memberPromote(added.id), 'learner');
-        await untilPromoted(admin(0), added.id);
-        await expectKind((await changing(0)).memberPromote(added.id), 'conflict');
-        await expectKind((await changing(0)).memberPromote(unknownId), 'notFound');
+        await promoteWhenReady(admin(0), added.id);
+        await expectKind((await settledAdmin(0)).memberPromote(added.id), 'conflict');
+        await expectKind((await settledAdmin(0)).memberPromote(unknownId), 'notFound');
       }
       await waitForHealthyMember(newcomer.admin);
       const list = await admin(2).memberList({ linearizable: true });
@@ -179,8 +179,8 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       });
 
       await admin(0).memberRemove(added.id);
-      await expectKind((await changing(0)).memberRemove(added.id), 'notFound');
-      await expectKind((await changing(1)).memberRemove(unknownId), 'notFound');
+      await expectKind((await settledAdmin(0)).memberRemove(added.id), 'notFound');
+      await expectKind((await settledAdmin(1)).memberRemove(unknownId), 'notFound');
       expect(await admin(2).memberList({ linearizable: true })).toHaveLength(3);
       expect(await newcomer.process.exit(20_000)).toBe(0);
       expect(newcomer.process.log).toMatch(/the member has been permanently removed from the cluster/);
@@ -188,13 +188,13 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
 
     it('rejects a duplicate peer URL and a second learner', async () => {
       const [taken] = members[1]!.settings.initialAdvertisePeerURLs;
-      await expectKind((await changing(0)).memberAdd([taken!], 'voter'), 'conflict');
+      await expectKind((await settledAdmin(0)).memberAdd([taken!], 'voter'), 'conflict');
       if (!learners) return;
-      const { id } = await untilAdded(await changing(0), nobody, 'learner');
-      await expectKind((await changing(0)).memberAdd(['https://127.0.0.1:2'], 'learner'), 'conflict');
-      await expectKind((await changing(0)).memberAdd([nobody], 'voter'), 'conflict');
-      if (text !== '3.4.23') await expectKind((await changing(0)).memberPromote(id), 'notReady');
-      await (await changing(0)).memberRemove(id);
+      const { id } = await addWhenHealthy(await settledAdmin(0), unusedPeerUrl, 'learner');
+      await expectKind((await settledAdmin(0)).memberAdd(['https://127.0.0.1:2'], 'learner'), 'conflict');
+      await expectKind((await settledAdmin(0)).memberAdd([unusedPeerUrl], 'voter'), 'conflict');
+      if (text !== '3.4.23') await expectKind((await settledAdmin(0)).memberPromote(id), 'notReady');
+      await (await settledAdmin(0)).memberRemove(id);
     });
 
     it.each(['NOSPACE', 'CORRUPT'] as const)('rejects writes until a %s alarm is disarmed', async (type) => {
@@ -239,7 +239,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
 );
 
 /** An address with no listener. */
-const nobody = 'https://127.0.0.1:1';
+const unusedPeerUrl = 'https://127.0.0.1:1';
 const unknownId = memberId('deadbeef');
 /** The ID that etcd uses for an alarm that belongs to no member. */
 const unowned = memberId('0');
@@ -247,17 +247,17 @@ const unowned = memberId('0');
 /** Waits until all members agree on the leader and term. A busy machine can cause extra elections. */
 async function leaderOf(members: readonly RealMember[]): Promise<{ leader: RealMember; term: string }> {
   for (const end = performance.now() + 20_000; ; await sleep(100)) {
-    const told = await Promise.all(members.map(({ admin }) => admin.status().catch(() => undefined)));
-    const views = new Set(told.map((each) => `${each?.leader} ${each?.raftTerm}`));
-    const at = told.findIndex((each) => each !== undefined && each.leader === each.memberId);
-    if (at !== -1 && views.size === 1) return { leader: members[at]!, term: told[at]!.raftTerm };
+    const statuses = await Promise.all(members.map(({ admin }) => admin.status().catch(() => undefined)));
+    const views = new Set(statuses.map((each) => `${each?.leader} ${each?.raftTerm}`));
+    const at = statuses.findIndex((each) => each !== undefined && each.leader === each.memberId);
+    if (at !== -1 && views.size === 1) return { leader: members[at]!, term: statuses[at]!.raftTerm };
     if (performance.now() > end)
       throw new Error(`the members do not agree on a leader: ${[...views].join(', ')}`);
   }
 }
 
 /** Retries `act` if it fails and the leader changed while it ran. */
-async function underOneLeader(
+async function withStableLeader(
   members: readonly RealMember[],
   act: (leader: RealMember) => Promise<void>,
 ): Promise<void> {
@@ -274,11 +274,13 @@ async function underOneLeader(
 }
 
 /** Whether etcd last logged this peer as inactive, which means it no longer counts as healthy. */
-function isGone(peer: Member['id'], { process }: RealMember): boolean {
+function isPeerInactive(peer: Member['id'], { process }: RealMember): boolean {
   // etcd logs IDs without leading zeros.
   const id = BigInt(`0x${peer}`).toString(16);
-  const said = process.log.split('\n').filter((line) => line.includes(id) && /became (in)?active/.test(line));
-  return said.at(-1)?.includes('became inactive') === true;
+  const logLines = process.log
+    .split('\n')
+    .filter((line) => line.includes(id) && /became (in)?active/.test(line));
+  return logLines.at(-1)?.includes('became inactive') === true;
 }
 
 /** Counts the rejected `member add` requests in etcd's log, which has one line per request. */
@@ -287,7 +289,7 @@ function rejections({ process }: RealMember): number {
 }
 
 /** Adds a member as soon as etcd has been connected to all peers for five seconds. */
-async function untilAdded(admin: EtcdAdmin, url: string, role: Member['role']) {
+async function addWhenHealthy(admin: EtcdAdmin, url: string, role: Member['role']) {
   for (const end = performance.now() + 20_000; ; await sleep(250)) {
     try {
       return await admin.memberAdd([url], role);
@@ -298,7 +300,7 @@ async function untilAdded(admin: EtcdAdmin, url: string, role: Member['role']) {
   }
 }
 
-async function untilPromoted(admin: EtcdAdmin, id: Member['id']): Promise<void> {
+async function promoteWhenReady(admin: EtcdAdmin, id: Member['id']): Promise<void> {
   for (const end = performance.now() + 20_000; ; await sleep(100)) {
     try {
       return await admin.memberPromote(id);
@@ -310,7 +312,7 @@ async function untilPromoted(admin: EtcdAdmin, id: Member['id']): Promise<void> 
 }
 
 /** Polls the member's status, because a learner does not serve linearizable reads. */
-async function untilAnswers(admin: EtcdAdmin): Promise<void> {
+async function waitUntilResponding(admin: EtcdAdmin): Promise<void> {
   for (const end = performance.now() + startTimeoutMs; ; await sleep(50)) {
     try {
       if ((await admin.status()).leader !== 'none') return;

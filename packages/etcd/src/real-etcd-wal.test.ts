@@ -22,7 +22,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
     let member: RealMember;
     let path = '';
     beforeAll(async () => {
-      member = await startAlone(text);
+      member = await startSingleMember(text);
       path = join(member.settings.dataDir, 'member', 'wal');
     });
     afterAll(() => member.end());
@@ -43,11 +43,11 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       const status = await write(member, 20);
       await member.kill();
       const [segment] = segmentsOf(path) as [string];
-      const sound = readFileSync(segment);
+      const intact = readFileSync(segment);
       // The value of the last write is longer than a sector.
-      const end = sound.lastIndexOf('xxx') + 2;
+      const end = intact.lastIndexOf('xxx') + 2;
 
-      const flipped = Buffer.from(sound);
+      const flipped = Buffer.from(intact);
       flipped[end - 300]! ^= 0x10;
       writeFileSync(segment, flipped);
       expect(readWal(path).kind).toBe('corrupt');
@@ -55,7 +55,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       expect(await member.process.exit(20_000)).not.toBe(0);
 
       // Simulate a torn write whose last sector never reached the disk.
-      const torn = Buffer.from(sound);
+      const torn = Buffer.from(intact);
       torn.fill(0, Math.floor(end / 512) * 512);
       writeFileSync(segment, torn);
       const tail = readWal(path);
@@ -75,7 +75,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
 
 describe('a multi-segment WAL of real etcd 3.5.30', () => {
   it('is read from the last two segments, even right after a segment rollover', async () => {
-    const member = await startAlone('3.5.30');
+    const member = await startSingleMember('3.5.30');
     try {
       const path = join(member.settings.dataDir, 'member', 'wal');
       const value = 'v'.repeat(900 * 1024);
@@ -97,7 +97,7 @@ describe('a multi-segment WAL of real etcd 3.5.30', () => {
 });
 
 /** Starts a single-member cluster with enough capacity to fill a WAL segment. */
-async function startAlone(version: string): Promise<RealMember> {
+async function startSingleMember(version: string): Promise<RealMember> {
   const dir = mkdtempSync(join(root, `${version}-`));
   const [settings] = newMembers(await freePorts(2), dir, certificates);
   const member = await RealMember.start(
@@ -138,11 +138,11 @@ function readWal(path: string): WalTail {
     .forEach((segment, at) => {
       if (at > 0) reader.nextSegment();
       const bytes = readFileSync(segment);
-      for (let from = 0; from < bytes.length; from += portionBytes) {
-        reader.feed(bytes.subarray(from, from + portionBytes));
+      for (let from = 0; from < bytes.length; from += chunkBytes) {
+        reader.feed(bytes.subarray(from, from + chunkBytes));
       }
     });
   return reader.end();
 }
 
-const portionBytes = 1024 * 1024;
+const chunkBytes = 1024 * 1024;

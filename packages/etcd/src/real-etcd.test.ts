@@ -26,10 +26,10 @@ import { isWalSegment, readWalMetadata, walHeadBytes } from './wal.js';
 const root = mkdtempSync(join(tmpdir(), 'real-etcd-'));
 
 let certificates: TestCertificates;
-let strangers: TestCertificates;
+let untrustedCertificates: TestCertificates;
 beforeAll(() => {
   certificates = makeCertificates(root);
-  strangers = makeCertificates(root);
+  untrustedCertificates = makeCertificates(root);
 });
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
@@ -63,7 +63,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
     it('use every variable in the generated etcd.conf without a warning', () => {
       members.forEach((member, at) => {
         const { log } = processes[at]!;
-        expect(log).not.toMatch(complaint);
+        expect(log).not.toMatch(environmentWarning);
         const used = log
           .split('\n')
           .filter((line) => line.includes('recognized and used environment variable'));
@@ -155,8 +155,8 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
     it('give a TLS error for an untrusted server, an untrusted client or a host name mismatch', async () => {
       const { ca } = certificates.client;
       const endpoint = members[0]!.advertiseClientURLs[0]!;
-      await expectFailure({ ...asClient(endpoint), ca: strangers.client.ca }, 'tls');
-      await expectFailure({ ...asClient(endpoint), ...strangers.client, ca }, 'tls');
+      await expectFailure({ ...asClient(endpoint), ca: untrustedCertificates.client.ca }, 'tls');
+      await expectFailure({ ...asClient(endpoint), ...untrustedCertificates.client, ca }, 'tls');
       await expectFailure(asClient(unnamedEndpoint), 'tls');
     });
 
@@ -241,7 +241,7 @@ describe('real etcd with an invalid environment', () => {
     for (const text of presentVersions('3.3.25', '3.4.23', '3.5.30', '3.7.5')) {
       const process = new EtcdProcess(etcdBinary(text), { ETCD_NONSENSE: 'x', ETCD_DATA_DIR: '/dev/null/x' });
       try {
-        await expect.poll(() => process.log, { timeout: 20_000 }).toMatch(complaint);
+        await expect.poll(() => process.log, { timeout: 20_000 }).toMatch(environmentWarning);
       } finally {
         await process.stop();
       }
@@ -254,7 +254,7 @@ describe('real etcd with an invalid environment', () => {
       const process = new EtcdProcess(etcdBinary(text), { ETCD_NAME: 'a' }, ['--name', 'b']);
       try {
         expect(await process.exit(20_000)).toBe(1);
-        expect(process.log).toMatch(complaint);
+        expect(process.log).toMatch(environmentWarning);
       } finally {
         await process.stop();
       }
@@ -271,7 +271,7 @@ describe('real etcd with an invalid environment', () => {
         new EtcdProcess(etcdBinary(text), {}, flags),
       ];
       await Promise.all([byVariable.exit(20_000), byFlag.exit(20_000)]);
-      expect(complaint.test(byVariable.log), `${text}: ${byVariable.log}`).toBe(!experimentalPrefix);
+      expect(environmentWarning.test(byVariable.log), `${text}: ${byVariable.log}`).toBe(!experimentalPrefix);
       expect(byFlag.log.includes('flag provided but not defined'), `${text}: ${byFlag.log}`).toBe(
         v2Api === 'removed',
       );
@@ -322,7 +322,7 @@ describe('a client of an endpoint without etcd', () => {
   });
 });
 
-const complaint = /unrecognized environment variable|conflicting environment variable/;
+const environmentWarning = /unrecognized environment variable|conflicting environment variable/;
 
 function asClient(endpoint: string): EtcdConnection {
   return { endpoint, ...certificates.client, deadlineMs };

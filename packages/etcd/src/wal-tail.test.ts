@@ -39,7 +39,7 @@ class SegmentWriter {
   }
 
   /** Appends a record with a valid checksum but invalid contents. */
-  nonsense(): this {
+  invalidRecord(): this {
     return this.record(2, Buffer.from('ff', 'hex'));
   }
 
@@ -102,14 +102,14 @@ function varint(value: number): Buffer {
 }
 
 /** Feeds the segments to a reader in chunks of `chunkBytes`. */
-function read(segments: readonly Uint8Array[], portionBytes = 1 << 20): WalTail {
+function read(segments: readonly Uint8Array[], chunkBytes = 1 << 20): WalTail {
   const reader = new WalTailReader();
   segments.forEach((segment, index) => {
     if (index > 0) reader.nextSegment();
-    for (let at = 0; at < segment.length; at += portionBytes) {
-      const portion = new Uint8Array(segment.subarray(at, at + portionBytes));
-      reader.feed(portion);
-      portion.fill(0xee);
+    for (let at = 0; at < segment.length; at += chunkBytes) {
+      const chunk = new Uint8Array(segment.subarray(at, at + chunkBytes));
+      reader.feed(chunk);
+      chunk.fill(0xee);
     }
   });
   return reader.end();
@@ -131,8 +131,8 @@ describe('the WAL position', () => {
   it('does not depend on the read chunk size', () => {
     const segment = sample().done(512);
     fc.assert(
-      fc.property(fc.integer({ min: 1, max: segment.length }), (portionBytes) => {
-        expect(read([segment], portionBytes)).toEqual(sample().position());
+      fc.property(fc.integer({ min: 1, max: segment.length }), (chunkBytes) => {
+        expect(read([segment], chunkBytes)).toEqual(sample().position());
       }),
     );
   });
@@ -286,7 +286,7 @@ describe('a damaged WAL', () => {
   });
 
   it('is corrupt if a record has a valid checksum but cannot be decoded', () => {
-    const tail = read([sample().nonsense().done()]);
+    const tail = read([sample().invalidRecord().done()]);
     expect(tail).toMatchObject({ kind: 'corrupt', before: { lastIndex: '21' } });
   });
 

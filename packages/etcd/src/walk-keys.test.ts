@@ -43,7 +43,7 @@ function storeOf(keys: readonly Buffer[], tooLargeFrom = Number.POSITIVE_INFINIT
   return { store, call: <T>(run: (client: Pick<KeyClient, 'page'>) => Promise<T>) => run({ page }) };
 }
 
-async function walked(keys: readonly Buffer[], limit: number, tooLargeFrom?: number) {
+async function walkAll(keys: readonly Buffer[], limit: number, tooLargeFrom?: number) {
   const { store, call } = storeOf(keys, tooLargeFrom);
   const pages: KeyPage[] = [];
   const range = prefixRange(Buffer.alloc(0));
@@ -57,7 +57,7 @@ it('a walk returns every key once and in order, for any keys and page size', asy
       fc.array(someKey, { maxLength: 200 }),
       fc.integer({ min: 1, max: 40 }),
       async (keys, limit) => {
-        const { seen, sorted, pages } = await walked(keys, limit);
+        const { seen, sorted, pages } = await walkAll(keys, limit);
         expect(seen.map((key) => Buffer.from(key).toString('hex'))).toEqual(
           sorted.map((key) => key.toString('hex')),
         );
@@ -69,7 +69,7 @@ it('a walk returns every key once and in order, for any keys and page size', asy
 
 it('a page that is too large is requested again with fewer keys', async () => {
   const keys = Array.from({ length: 100 }, (_, at) => Buffer.from(`key-${at}`));
-  const { seen, pages } = await walked(keys, 64, 9);
+  const { seen, pages } = await walkAll(keys, 64, 9);
   expect(seen).toHaveLength(100);
   expect(Math.max(...pages.map((page) => page.keys.length))).toBeLessThanOrEqual(8);
 });
@@ -87,7 +87,7 @@ it.each<[string, (at: number) => string]>([
   ],
 ])('keys %s: etcd scans each key a few times, not once per page', async (_name, keyOf) => {
   const count = 20_000;
-  const { looked, calls, seen } = await walked(
+  const { looked, calls, seen } = await walkAll(
     Array.from({ length: count }, (_, at) => Buffer.from(keyOf(at))),
     100,
   );

@@ -6,7 +6,7 @@ import { sampleAuthority, sampleLeaf } from './testdata/samples.js';
 
 describe('the self-check of an issued certificate', () => {
   let pem: string;
-  let asked: IssuedExpectation;
+  let expected: IssuedExpectation;
 
   beforeAll(async () => {
     const authority = await sampleAuthority();
@@ -16,7 +16,7 @@ describe('the self-check of an issued certificate', () => {
     });
     const { x509, extensions } = parseCertificate(leaf.certificate);
     pem = leaf.certificate;
-    asked = {
+    expected = {
       issuer: parseCertificate(authority.certificate),
       publicKey: crypto.createPublicKey(leaf.key),
       serial: Buffer.from(x509.serialNumber, 'hex'),
@@ -28,10 +28,10 @@ describe('the self-check of an issued certificate', () => {
   });
 
   test('returns a certificate that matches the request', () => {
-    expect(assertIssued(pem, asked)).toBe(pem);
+    expect(assertIssued(pem, expected)).toBe(pem);
   });
 
-  test.each<[string, (asked: IssuedExpectation) => Partial<IssuedExpectation>]>([
+  test.each<[string, (expected: IssuedExpectation) => Partial<IssuedExpectation>]>([
     ['serial number', () => ({ serial: Uint8Array.of(1) })],
     ['notBefore', ({ validity }) => ({ validity: { ...validity, notBefore: new Date(0) } })],
     ['notAfter', ({ validity }) => ({ validity: { ...validity, notAfter: new Date(0) } })],
@@ -44,16 +44,16 @@ describe('the self-check of an issued certificate', () => {
     ['CA flag', () => ({ isCA: true })],
     ['issuer', () => ({ issuer: undefined })],
   ])('detects a mismatch in the %s', (what, change) => {
-    expect(() => assertIssued(pem, { ...asked, ...change(asked) })).toThrow(what);
-    expect(() => assertIssued(pem, { ...asked, ...change(asked) })).toThrow(
+    expect(() => assertIssued(pem, { ...expected, ...change(expected) })).toThrow(what);
+    expect(() => assertIssued(pem, { ...expected, ...change(expected) })).toThrow(
       expect.objectContaining({ code: 'selfCheckFailed' }),
     );
   });
 
   test('detects a wrong public key and a signature from another CA', async () => {
     const { publicKey } = crypto.generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
-    expect(() => assertIssued(pem, { ...asked, publicKey })).toThrow('(public key)');
+    expect(() => assertIssued(pem, { ...expected, publicKey })).toThrow('(public key)');
     const sameName = parseCertificate((await sampleAuthority()).certificate);
-    expect(() => assertIssued(pem, { ...asked, issuer: sameName })).toThrow('signature');
+    expect(() => assertIssued(pem, { ...expected, issuer: sameName })).toThrow('signature');
   });
 });

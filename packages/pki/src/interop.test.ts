@@ -9,7 +9,7 @@ import { readConfigJson, readCsrJson } from './cfssl-json.js';
 import { issue } from './issue.js';
 import type { KeyRequest } from './key.js';
 import { readCertificate } from './read-certificate.js';
-import { compareWithCfssl, fixture, ours } from './testdata/compare-with-cfssl.js';
+import { compareWithCfssl, fixture, gencertWithPki } from './testdata/compare-with-cfssl.js';
 import { names, p256, rsa2048, sampleAuthority, sampleKey, sampleLeaf } from './testdata/samples.js';
 import { cfssl, cfsslText, file, gencert, openssl, readFile, useScratchDirectory } from './testdata/tools.js';
 import { knownUsages } from './usages.js';
@@ -87,7 +87,7 @@ describe('interoperability with cfssl', () => {
     const files = { caCsr: '{"CN":"ca"}', csr: '{"CN":"x"}' };
     for (const usage of [...words, 'key agreement', 'encipher only', 'decipher only', 's/mime'] as const) {
       const config = JSON.stringify({ signing: { default: { usages: [usage], expiry: '1h' } } });
-      const [theirs, made] = [gencert({ ...files, config }), await ours({ ...files, config })];
+      const [theirs, made] = [gencert({ ...files, config }), await gencertWithPki({ ...files, config })];
       const usagesOf = (pem: string) =>
         openssl('x509', '-in', file('u.pem', pem), '-noout', '-ext', 'keyUsage,extendedKeyUsage');
       expect(usagesOf(made.certificate), usage).toBe(usagesOf(theirs.leaf.cert));
@@ -209,13 +209,13 @@ describe('interoperability with openssl', () => {
   );
 
   test('a leaf from a new CA verifies against the previous CA through a cross-certificate', async () => {
-    const [former, next] = await Promise.all([
+    const [previous, next] = await Promise.all([
       sampleAuthority({ at: new Date() }),
       sampleAuthority({ CN: 'next', at: new Date() }),
     ]);
     const { certificate } = await sampleLeaf(next, { now: new Date() });
-    const cross = await crossCertify(former, next.certificate, new Date());
-    const trusted = file('ca.pem', former.certificate);
+    const cross = await crossCertify(previous, next.certificate, new Date());
+    const trusted = file('ca.pem', previous.certificate);
     const leaf = file('leaf.pem', certificate);
     const verify = ['verify', '-x509_strict', '-CAfile', trusted] as const;
     expect(openssl(...verify, '-untrusted', file('cross.pem', cross), leaf)).toContain(': OK');

@@ -78,9 +78,9 @@ describe('verifyChain', () => {
   test('rejects a leaf or a CA with a modified signature', async () => {
     const authority = await sampleAuthority();
     const { certificate } = await sampleLeaf(authority);
-    const touched = { ...authority, certificate: touchSignature(authority.certificate) };
-    expect(verdict(touchSignature(certificate), authority)).toMatchObject({ ok: false, kind: 'foreign' });
-    expect(verdict(certificate, touched)).toMatchObject({
+    const corrupted = { ...authority, certificate: corruptSignature(authority.certificate) };
+    expect(verdict(corruptSignature(certificate), authority)).toMatchObject({ ok: false, kind: 'foreign' });
+    expect(verdict(certificate, corrupted)).toMatchObject({
       kind: 'foreign',
       message: expect.stringContaining('not a root'),
     });
@@ -179,19 +179,19 @@ describe('certificate inspection', () => {
   });
 });
 
-function touchSignature(pem: string): string {
+function corruptSignature(pem: string): string {
   const der = Buffer.from(pem.replaceAll(/-----[^-]+-----|\s/g, ''), 'base64');
   der[der.length - 1]! ^= 1;
   return encodePem('CERTIFICATE', der);
 }
 
 test('certificates issued before and after a CA renewal verify against either CA certificate', async () => {
-  const former = await sampleAuthority();
-  const renewed = await renewAuthority(former, '175200h', new Date('2035-01-01T00:00:00Z'));
-  const { certificate: before } = await sampleLeaf(former, { expiry: '87600h' });
+  const previous = await sampleAuthority();
+  const renewed = await renewAuthority(previous, '175200h', new Date('2035-01-01T00:00:00Z'));
+  const { certificate: before } = await sampleLeaf(previous, { expiry: '87600h' });
   const { certificate: after } = await sampleLeaf(renewed, { now: new Date('2035-01-01T00:00:00Z') });
   expect(verdict(before, renewed, { at: '2035-01-01T00:00:00Z' })).toMatchObject({ ok: true });
-  expect(verdict(after, former, { at: '2035-01-01T00:00:00Z' })).toMatchObject({ ok: true });
+  expect(verdict(after, previous, { at: '2035-01-01T00:00:00Z' })).toMatchObject({ ok: true });
   expect(readCertificate(renewed.certificate).notAfter.getUTCFullYear()).toBe(2054);
 });
 
@@ -199,24 +199,24 @@ describe('verifyChain with several CAs', () => {
   const later = (ca: Authority) => renewAuthority(ca, '175200h', now);
 
   test('accepts a cross-signed chain if the previous CA, the new CA or both are trusted', async () => {
-    const former = await sampleAuthority();
+    const previous = await sampleAuthority();
     const next = await sampleAuthority({ CN: 'etcd-root-ca G2' });
     const { certificate } = await sampleLeaf(next);
-    const chain = certificate + (await crossCertify(former, next.certificate, now));
+    const chain = certificate + (await crossCertify(previous, next.certificate, now));
     for (const trusted of [
-      former.certificate,
+      previous.certificate,
       next.certificate,
-      next.certificate + former.certificate,
-      former.certificate + next.certificate,
+      next.certificate + previous.certificate,
+      previous.certificate + next.certificate,
     ])
       expect(verdict(chain, { certificate: trusted, key: '' })).toMatchObject({ ok: true });
-    expect(verdict(certificate, former)).toMatchObject({ ok: false, kind: 'foreign' });
+    expect(verdict(certificate, previous)).toMatchObject({ ok: false, kind: 'foreign' });
     expect(verdict(chain, await sampleAuthority())).toMatchObject({ ok: false, kind: 'foreign' });
     // The first path leads to an expired CA; the second is valid.
     expect(
       verdict(
         chain,
-        { certificate: former.certificate + (await later(next)).certificate, key: '' },
+        { certificate: previous.certificate + (await later(next)).certificate, key: '' },
         { at: '2036-06-01T00:00:00Z' },
       ),
     ).toMatchObject({ kind: 'expired', message: expect.stringContaining('the certificate expired') });

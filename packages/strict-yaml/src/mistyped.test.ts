@@ -26,12 +26,12 @@ const lines = [
 const good = `${lines.join('\n')}\n`;
 
 /** Returns each problem as `line message`, or the parsed value if there are no problems. */
-function told(text: string): unknown {
+function parseOrProblems(text: string): unknown {
   const reading = readStrictYaml(text, schema, 'c');
   if (reading.kind === 'ok') return reading.value;
   return reading.problems.map(({ where, path, message }) => `${where} ${path} ${message}`.replace('  ', ' '));
 }
-const withLine = (at: number, line: string) => told(lines.with(at - 1, line).join('\n'));
+const withLine = (at: number, line: string) => parseOrProblems(lines.with(at - 1, line).join('\n'));
 
 describe('file decoding', () => {
   const utf16 = Buffer.from(`\ufeff${good}`, 'utf16le');
@@ -41,7 +41,8 @@ describe('file decoding', () => {
   });
 
   it('accepts CRLF and CR line endings', () => {
-    for (const end of ['\r\n', '\r']) expect(told(good.replaceAll('\n', end))).toEqual(told(good));
+    for (const end of ['\r\n', '\r'])
+      expect(parseOrProblems(good.replaceAll('\n', end))).toEqual(parseOrProblems(good));
   });
 
   it('rejects other encodings instead of guessing', () => {
@@ -86,22 +87,24 @@ describe('a single typo produces a single message', () => {
   });
 
   it('that escapes invisible characters in the value', () => {
-    expect(told(`${good}ratio: 1\u200b\n`)).toEqual(['c:7 ratio must be a number, not "1\\u200b"']);
+    expect(parseOrProblems(`${good}ratio: 1\u200b\n`)).toEqual([
+      'c:7 ratio must be a number, not "1\\u200b"',
+    ]);
   });
 });
 
 describe('a quoted value', () => {
   it('is converted if the schema expects a number or a boolean', () => {
     const quoted = 'ratio: "1.5"\non: "true"\nkey: { size: "256" }\n';
-    expect(told(`${good}${quoted}`)).toMatchObject({ ratio: 1.5, on: true, key: { size: 256 } });
-    expect(told(good.replace('c1', '"5"'))).toMatchObject({ name: '5' });
+    expect(parseOrProblems(`${good}${quoted}`)).toMatchObject({ ratio: 1.5, on: true, key: { size: 256 } });
+    expect(parseOrProblems(good.replace('c1', '"5"'))).toMatchObject({ name: '5' });
   });
 
   it('has the same limits as an unquoted one, and gives one error if it cannot be converted', () => {
     expect(withLine(6, '    address: x\n    port: "70000"')).toEqual([
       'c:7 nodes[1].port must be at most 65535, not 70000',
     ]);
-    expect(told(`${good}ratio: "1,5"\non: "1"\nkey: { size: "100" }\n`)).toEqual([
+    expect(parseOrProblems(`${good}ratio: "1,5"\non: "1"\nkey: { size: "100" }\n`)).toEqual([
       'c:7 ratio must be a number, not "1,5"',
       'c:8 on must be a boolean, not "1"',
       'c:9 key is no key',

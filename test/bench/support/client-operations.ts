@@ -2,7 +2,7 @@
 import { connectEtcd, hashAt } from '@etcd-agent/etcd';
 import { runProgram, sleep, type TestNode, waitFor } from '../../support/index.js';
 import { eventLines } from '../../worlds/loopback/agent-record.js';
-import { askEtcd, etcdCredentials } from '../../worlds/loopback/etcd-access.js';
+import { etcdCredentials, withEtcdAdmin } from '../../worlds/loopback/etcd-access.js';
 import { keyPrefix, type LoadedCluster, operationMsMax } from './loaded-cluster.js';
 
 interface Operation {
@@ -104,7 +104,7 @@ async function hashCounts({ cluster }: LoadedCluster, nodes: readonly TestNode[]
 
 async function areAllDefragmented({ cluster }: LoadedCluster): Promise<boolean> {
   const isDefragmented = (node: TestNode) =>
-    askEtcd(cluster, node, (etcd) => etcd.status()).then(
+    withEtcdAdmin(cluster, node, (etcd) => etcd.status()).then(
       ({ dbSizeBytes, dbSizeInUseBytes = 0 }) => dbSizeInUseBytes > 0.9 * dbSizeBytes,
       () => false,
     );

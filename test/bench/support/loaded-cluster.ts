@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { openGrpc } from '@etcd-agent/platform';
 import { type Outcome, sleep, type TestCluster, type TestNode, testCluster } from '../../support/index.js';
-import { askEtcd, etcdCredentials } from '../../worlds/loopback/etcd-access.js';
+import { etcdCredentials, withEtcdAdmin } from '../../worlds/loopback/etcd-access.js';
 import { StreamClient } from '../../worlds/loopback/stream-client.js';
 import { Writer } from '../../worlds/loopback/writer.js';
 
@@ -16,7 +16,7 @@ const keysPerTransaction = 128;
 /** Long enough for a lease that stalled at the end of an operation to expire. */
 const aftermathMs = 5_000;
 
-export interface Noticed {
+export interface ClientImpact {
   readonly tookMs: number;
   readonly leasesLost: number;
   readonly eventsMissed: number;
@@ -60,7 +60,7 @@ export class LoadedCluster {
   async roles(): Promise<{ readonly leader: TestNode; readonly follower: TestNode }> {
     const { nodes } = this.cluster;
     const statuses = await Promise.all(
-      nodes.map((node) => askEtcd(this.cluster, node, (etcd) => etcd.status())),
+      nodes.map((node) => withEtcdAdmin(this.cluster, node, (etcd) => etcd.status())),
     );
     const at = statuses.findIndex(({ leader, memberId }) => leader === memberId);
     if (at < 0) throw new Error('the cluster has no leader');
@@ -86,7 +86,7 @@ export class LoadedCluster {
     await Promise.all(Array.from({ length: 4 }, send)).finally(() => client.close());
   }
 
-  async observe(operation: () => Promise<unknown>): Promise<Noticed> {
+  async observe(operation: () => Promise<unknown>): Promise<ClientImpact> {
     const writer = await Writer.start(this.cluster, `/writer/${this.writers++}/`);
     let streams: StreamClient | undefined;
     try {

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type Lab, openLab } from '../lab/lab.js';
-import { runDir } from '../lab/places.js';
+import { runDir } from '../lab/paths.js';
 import { adoptOptions, inspectAndInit, installAgents, withoutAgent } from '../layouts/agents.js';
 import { debian } from '../layouts/debian.js';
 import { kubespray } from '../layouts/kubespray.js';

@@ -8,16 +8,16 @@ import { fileURLToPath } from 'node:url';
 import { cleanEnvironment, until } from './commands.js';
 import type { Host } from './host.js';
 import type { Lab } from './lab.js';
-import { labNamespace, subnet } from './places.js';
+import { labNamespace, subnet } from './paths.js';
 
 const program = fileURLToPath(new URL('etcd-client.mjs', import.meta.url));
 /** The default key prefix. */
-export const writtenKeys = 'written/';
+export const writtenKeyPrefix = 'written/';
 
 /**
  * The response to each query, as etcd's JSON gateway encodes it: numbers are strings, and default values are omitted.
  */
-export interface Answers {
+export interface QueryResults {
   readonly keys: readonly string[];
   readonly members: {
     readonly members?: readonly {
@@ -35,7 +35,7 @@ export interface Answers {
   readonly hash: string;
 }
 
-interface Question {
+interface PendingQuery {
   readonly answered: (answer: unknown) => void;
   readonly failed: (error: Error) => void;
 }
@@ -44,15 +44,18 @@ export class Application {
   /** The time (Date.now()) at which each key's acknowledgement was read. */
   private readonly acknowledged = new Map<string, number>();
   /** The times (performance.now()) of acknowledged writes, by member address. */
-  private readonly moments = new Map<string, number[]>();
-  private readonly questions = new Map<string, Question>();
-  private asked = 0;
+  private readonly ackTimes = new Map<string, number[]>();
+  private readonly pendingQueries = new Map<string, PendingQuery>();
+  private queryCount = 0;
   private readonly writer: ChildProcess;
 
   /** `pauseMs` is the interval between writes through one member. `prefix` must be unique to this application. */
   constructor(
     lab: Lab,
-    { pauseMs = 150, prefix = writtenKeys }: { readonly pauseMs?: number; readonly prefix?: string } = {},
+    {
+      pauseMs = 150,
+      prefix = writtenKeyPrefix,
+    }: { readonly pauseMs?: number; readonly prefix?: string } = {},
   ) {
     const words = [program, lab.stateDir, subnet.application, prefix, String(pauseMs)];
     const addresses = lab.hosts.map(({ address }) => address);
@@ -64,10 +67,10 @@ export class Application {
     this.writer.stdout!.setEncoding('utf8').on('data', (text: string) => {
       const lines = (rest + text).split('\n');
       rest = lines.pop() ?? '';
-      for (const line of lines) this.note(line);
+      for (const line of lines) this.handleLine(line);
     });
     this.writer.once('close', () => {
-      for (const { failed } of this.questions.values()) failed(new Error('the application has exited'));
+      for (const { failed } of this.pendingQueries.values()) failed(new Error('the application has exited'));
     });
   }
 
@@ -80,9 +83,9 @@ export class Application {
    * Waits for the first write through the host's member that is acknowledged after `sinceMs`. Returns the delay in
    * milliseconds.
    */
-  async writesThrough({ name, address }: Host, sinceMs: number, limitMs: number): Promise<number> {
+  async waitForWrite({ name, address }: Host, sinceMs: number, limitMs: number): Promise<number> {
     return until(`a write through ${name} is acknowledged`, limitMs, async () => {
-      const first = this.moments.get(address)?.find((momentMs) => momentMs > sinceMs);
+      const first = this.ackTimes.get(address)?.find((momentMs) => momentMs > sinceMs);
       return first === undefined
         ? { notYet: `${this.acknowledged.size} writes through all members` }
         : { value: Math.round(first - sinceMs) };
@@ -91,16 +94,16 @@ export class Application {
 
   /** The longest time in which no write through any member was acknowledged, since `sinceMs`. */
   longestGapMs(sinceMs: number): number {
-    const all = [...this.moments.values()].flat().filter((momentMs) => momentMs >= sinceMs);
-    const moments = [sinceMs, ...all.sort((a, b) => a - b), performance.now()];
-    return Math.round(Math.max(...moments.slice(1).map((momentMs, at) => momentMs - moments[at]!)));
+    const all = [...this.ackTimes.values()].flat().filter((momentMs) => momentMs >= sinceMs);
+    const ackTimes = [sinceMs, ...all.sort((a, b) => a - b), performance.now()];
+    return Math.round(Math.max(...ackTimes.slice(1).map((momentMs, at) => momentMs - ackTimes[at]!)));
   }
 
   /** Acknowledged writes that the host's member does not have. */
   async missingOn(host: Host): Promise<string[]> {
-    const owed = [...this.acknowledged.keys()];
-    const there = new Set(await this.answer('keys', host));
-    return owed.filter((key) => !there.has(key));
+    const expectedKeys = [...this.acknowledged.keys()];
+    const storedKeys = new Set(await this.answer('keys', host));
+    return expectedKeys.filter((key) => !storedKeys.has(key));
   }
 
   acknowledgedBefore(epochMs: number): string[] {
@@ -108,12 +111,12 @@ export class Application {
   }
 
   /** Rejects if the member does not respond within two seconds, or ten for expensive queries. */
-  ask<W extends keyof Answers>(what: W, { address }: Host, argument = ''): Promise<Answers[W]> {
-    this.asked += 1;
-    const number = String(this.asked);
+  query<W extends keyof QueryResults>(what: W, { address }: Host, argument = ''): Promise<QueryResults[W]> {
+    this.queryCount += 1;
+    const number = String(this.queryCount);
     return new Promise((resolve, reject) => {
-      this.questions.set(number, {
-        answered: (answer) => resolve(answer as Answers[W]),
+      this.pendingQueries.set(number, {
+        answered: (answer) => resolve(answer as QueryResults[W]),
         failed: (error) => reject(new Error(`${what} of ${address}: ${error.message}`)),
       });
       this.writer.stdin!.write(`${number} ${what} ${address} ${argument}\n`);
@@ -121,9 +124,9 @@ export class Application {
   }
 
   /** Retries for up to a minute, because a member may briefly have no leader. */
-  answer<W extends keyof Answers>(what: W, host: Host, argument = ''): Promise<Answers[W]> {
+  answer<W extends keyof QueryResults>(what: W, host: Host, argument = ''): Promise<QueryResults[W]> {
     return until(`a response from ${host.name}`, 60_000, () =>
-      this.ask(what, host, argument).then(
+      this.query(what, host, argument).then(
         (value) => ({ value }),
         (error: Error) => ({ notYet: error.message }),
       ),
@@ -137,18 +140,18 @@ export class Application {
     await closed;
   }
 
-  private note(line: string): void {
+  private handleLine(line: string): void {
     const [kind, first = ''] = line.split(' ', 2);
     const rest = line.slice(`${kind} ${first} `.length);
     if (kind === 'w') {
       this.acknowledged.set(rest, Date.now());
-      const moments = this.moments.get(first);
-      if (moments === undefined) this.moments.set(first, [performance.now()]);
-      else moments.push(performance.now());
+      const ackTimes = this.ackTimes.get(first);
+      if (ackTimes === undefined) this.ackTimes.set(first, [performance.now()]);
+      else ackTimes.push(performance.now());
       return;
     }
-    const question = this.questions.get(first);
-    this.questions.delete(first);
+    const question = this.pendingQueries.get(first);
+    this.pendingQueries.delete(first);
     if (kind === 'a') question?.answered(JSON.parse(rest));
     else question?.failed(new Error(rest));
   }

@@ -5,30 +5,30 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { must, until } from './commands.js';
-import { type Bay, bay, fiveHostNames, type HostName, namespaceOf } from './places.js';
+import { fiveHostNames, type HostName, namespaceOf, type Slot, slot } from './paths.js';
 
 /** A private mount of the unified hierarchy. Machines mount it at different paths, or not at all. */
-const hierarchyOf = (of: Bay) => join(of.runDir, 'cgroup');
+const hierarchyOf = (of: Slot) => join(of.runDir, 'cgroup');
 /** Freezing and killing are immediate, except for a process that is blocked in a write to a slow disk. */
-const obeyMsMax = 60_000;
+const stateChangeMsMax = 60_000;
 
 export async function makeCgroups(): Promise<void> {
-  mkdirSync(hierarchyOf(bay), { recursive: true });
-  await must('mount', ['-t', 'cgroup2', 'cgroup2', hierarchyOf(bay)]);
+  mkdirSync(hierarchyOf(slot), { recursive: true });
+  await must('mount', ['-t', 'cgroup2', 'cgroup2', hierarchyOf(slot)]);
   // Groups outlive an unmount. A leftover group may still be frozen, and no host would boot in it.
-  await removeCgroups(bay);
+  await removeCgroups(slot);
   for (const host of fiveHostNames) mkdirSync(cgroupOf(host), { recursive: true });
 }
 
-export function cgroupOf(host: HostName, of = bay): string {
+export function cgroupOf(host: HostName, of = slot): string {
   return join(hierarchyOf(of), namespaceOf(host, of));
 }
 
 /** Freezes all of the host's processes while `during` runs, so that it sees a consistent state. */
-export async function frozen<T>(host: HostName, during: () => Promise<T>): Promise<T> {
+export async function whileFrozen<T>(host: HostName, during: () => Promise<T>): Promise<T> {
   writeFileSync(join(cgroupOf(host), 'cgroup.freeze'), '1');
   try {
-    await becomes(cgroupOf(host), 'frozen 1');
+    await waitForState(cgroupOf(host), 'frozen 1');
     return await during();
   } finally {
     writeFileSync(join(cgroupOf(host), 'cgroup.freeze'), '0');
@@ -36,20 +36,20 @@ export async function frozen<T>(host: HostName, during: () => Promise<T>): Promi
 }
 
 /** Kills the remaining processes of all hosts and removes the groups. Does nothing if the hierarchy is not mounted. */
-export async function removeCgroups(of: Bay): Promise<void> {
+export async function removeCgroups(of: Slot): Promise<void> {
   for (const host of fiveHostNames) {
     const group = cgroupOf(host, of);
     if (!existsSync(group)) continue;
     const kill = join(group, 'cgroup.kill');
     // Requires Linux 5.14.
     if (existsSync(kill)) writeFileSync(kill, '1');
-    await becomes(group, 'populated 0');
+    await waitForState(group, 'populated 0');
     removeTree(group);
   }
 }
 
-async function becomes(group: string, state: string): Promise<void> {
-  await until(`the control group ${group} is ${state}`, obeyMsMax, async () => {
+async function waitForState(group: string, state: string): Promise<void> {
+  await until(`the control group ${group} is ${state}`, stateChangeMsMax, async () => {
     const states = readFileSync(join(group, 'cgroup.events'), 'utf8').split('\n');
     return states.includes(state) ? { value: undefined } : { notYet: states.join(', ') };
   });

@@ -3,7 +3,7 @@
  * program's output.
  */
 import { execFile } from 'node:child_process';
-import { restAfterLook } from '../../support/wait.js';
+import { sleepAfterPoll } from '../../support/wait.js';
 
 export interface Output {
   /** The exit code, or `null` (not 128 + signal number) if the program was killed. */
@@ -68,7 +68,7 @@ export function describe(words: readonly string[], { code, stdout, stderr }: Out
   return `${words.join(' ')}: ${code === null ? 'killed at its deadline' : `exit status ${code}`}\n${tail}`;
 }
 
-const againMs = 250;
+const pollMs = 250;
 
 /** Polls `probe` until it returns a value. Rejects at the deadline with its last `notYet`. */
 export async function until<T>(
@@ -84,6 +84,6 @@ export async function until<T>(
     if (performance.now() > deadline) {
       throw new Error(`${what}: timed out after ${timeoutMs} ms; last result: ${outcome.notYet}`);
     }
-    await restAfterLook(beganMs, againMs);
+    await sleepAfterPoll(beganMs, pollMs);
   }
 }

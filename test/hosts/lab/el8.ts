@@ -6,10 +6,10 @@
 import { copyFileSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { type EtcdVersion, etcdBinaries } from '../../support/etcd-binaries.js';
-import { leftEnabled, withoutEtcd } from './etcd-packages.js';
+import { leaveUnitEnabled, withoutEtcd } from './etcd-packages.js';
 import type { Host } from './host.js';
-import { patient } from './packages.js';
-import { checkout } from './places.js';
+import { runSlow } from './packages.js';
+import { checkout } from './paths.js';
 
 const repository = '/srv/packages';
 /** The directory on the host for files that rpmbuild packages. */
@@ -18,7 +18,7 @@ const sources = '/srv/sources';
 /** Call this before the host boots. */
 export function asEl8(host: Host): void {
   withoutEtcd(host);
-  leftEnabled(host);
+  leaveUnitEnabled(host);
   const release = ['NAME="Rocky Linux"', 'ID="rocky"', 'ID_LIKE="rhel centos fedora"', 'VERSION_ID="8.10"'];
   host.write('/etc/os-release', `${release.join('\n')}\nPRETTY_NAME="Rocky Linux 8.10"\n`);
   // Unlike Debian, EL enables a new unit only if a preset says so.
@@ -33,7 +33,7 @@ export function asEl8(host: Host): void {
 export async function publish(host: Host, ...rpms: string[]): Promise<void> {
   for (const rpm of rpms) copyFileSync(rpm, host.path(`${repository}/${basename(rpm)}`));
   if ((await host.run('test', '-e', `${repository}/noarch`)).code !== 0) await pack(host, distributionSpec());
-  await patient(host, 'createrepo_c', '-q', repository);
+  await runSlow(host, 'createrepo_c', '-q', repository);
   // dnf would reuse metadata that is less than a second old.
   rmSync(host.path('/var/cache/dnf'), { recursive: true, force: true });
 }
@@ -53,14 +53,14 @@ export async function publishEtcd(host: Host, version: EtcdVersion): Promise<voi
 }
 
 export function dnf(host: Host, ...words: string[]): Promise<string> {
-  return patient(host, 'dnf', '-y', '--releasever=8', ...words);
+  return runSlow(host, 'dnf', '-y', '--releasever=8', ...words);
 }
 
 /**
  * Runs `during` with an unreachable repository that dnf may not skip, as on an EL host without a network. Debian's
  * dnf.conf would skip it.
  */
-export async function withRepositoryAway<T>(host: Host, during: () => Promise<T>): Promise<T> {
+export async function withUnreachableRepository<T>(host: Host, during: () => Promise<T>): Promise<T> {
   const file = '/etc/yum.repos.d/baseos.repo';
   // The port is closed, so the connection is refused immediately.
   const settings = ['name=baseos', 'baseurl=http://127.0.0.1:9/', 'skip_if_unavailable=False', 'gpgcheck=0'];
@@ -84,7 +84,7 @@ async function pack(host: Host, spec: string): Promise<void> {
     __os_install_post: '%{nil}',
   };
   const define = Object.entries(macros).flatMap(([name, value]) => ['--define', `${name} ${value}`]);
-  await patient(host, 'rpmbuild', '-bb', '--quiet', ...define, file);
+  await runSlow(host, 'rpmbuild', '-bb', '--quiet', ...define, file);
 }
 
 /**

@@ -14,7 +14,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import type { Host } from './host.js';
-import { cache } from './places.js';
+import { cache } from './paths.js';
 
 const packages = ['etcd-server', 'etcd-client'];
 /** A path on the host. */
@@ -24,26 +24,26 @@ const repository = '/opt/etcd-packages';
 export function etcdPackages(): string {
   const folder = join(cache, 'etcd-packages');
   if (existsSync(folder)) return folder;
-  const half = `${folder}.half`;
-  rmSync(half, { recursive: true, force: true });
-  mkdirSync(half, { recursive: true });
+  const partial = `${folder}.half`;
+  rmSync(partial, { recursive: true, force: true });
+  mkdirSync(partial, { recursive: true });
   execFileSync('apt-get', ['-q', '-o', 'APT::Sandbox::User=root', 'download', ...packages], {
-    cwd: half,
+    cwd: partial,
     stdio: 'pipe',
   });
-  renameSync(half, folder);
+  renameSync(partial, folder);
   return folder;
 }
 
 /** Leaves the symlink of a package that was removed but not purged, so a newly installed unit is already enabled. */
-export function leftEnabled(host: Host): void {
+export function leaveUnitEnabled(host: Host): void {
   const wants = host.path('/etc/systemd/system/multi-user.target.wants');
   mkdirSync(wants, { recursive: true });
   symlinkSync('/lib/systemd/system/etcd.service', join(wants, 'etcd.service'));
 }
 
 /** Makes `folder` the host's only package source. */
-export function giveRepository(host: Host, folder: string): void {
+export function useLocalRepository(host: Host, folder: string): void {
   const entries = readdirSync(folder).map((name) => {
     const bytes = readFileSync(join(folder, name));
     mkdirSync(host.path(repository), { recursive: true });

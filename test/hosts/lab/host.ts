@@ -6,7 +6,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { closeSync, mkdirSync, openSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { cgroupOf, frozen } from './cgroups.js';
+import { cgroupOf, whileFrozen } from './cgroups.js';
 import { type CommandOptions, cleanEnvironment, describe, type Output, run, until } from './commands.js';
 import { Disk } from './disk.js';
 import type { LayerName } from './layers.js';
@@ -18,7 +18,7 @@ import {
   namespaceOf,
   nodeInHost,
   runDir,
-} from './places.js';
+} from './paths.js';
 import type { Release } from './root-file-system.js';
 
 /** A boot takes a second on an idle machine. */
@@ -27,7 +27,7 @@ const bootMsMax = 180_000;
 const shutDownMsMax = 120_000;
 
 /** The software that a host has at first boot, in addition to the distribution. */
-export interface Equipment {
+export interface HostSoftware {
   /** Layers over the distribution, lowest first. */
   readonly layers: readonly LayerName[];
   /**
@@ -40,10 +40,10 @@ export interface Equipment {
 }
 
 /** Runs the agent from this checkout, so changes take effect without building a package. */
-export const fromCheckout: Equipment = { layers: [], checkout: 'program' };
+export const fromCheckout: HostSoftware = { layers: [], checkout: 'program' };
 
 /** Runs the packaged agent, as users do. */
-export const fromPackage: Equipment = { layers: ['agent'], checkout: 'no' };
+export const fromPackage: HostSoftware = { layers: ['agent'], checkout: 'no' };
 
 interface Running {
   readonly nspawn: ChildProcess;
@@ -62,7 +62,7 @@ export class Host {
   private constructor(
     readonly name: HostName,
     lower: string,
-    private readonly equipment: Equipment,
+    private readonly software: HostSoftware,
     private readonly prepare: (host: Host) => void,
   ) {
     this.address = hostAddresses[name];
@@ -74,17 +74,17 @@ export class Host {
   static async create(
     name: HostName,
     lower: string,
-    equipment: Equipment,
+    software: HostSoftware,
     prepare: (host: Host) => void,
   ): Promise<Host> {
-    const host = new Host(name, lower, equipment, prepare);
+    const host = new Host(name, lower, software, prepare);
     await host.reinstall();
     return host;
   }
 
   /** Creates a host with its own address from a disk copy. */
-  static async clone(name: HostName, lower: string, equipment: Equipment, copy: string): Promise<Host> {
-    const host = new Host(name, lower, equipment, () => {});
+  static async clone(name: HostName, lower: string, software: HostSoftware, copy: string): Promise<Host> {
+    const host = new Host(name, lower, software, () => {});
     await host.disk.restoreFrom(copy);
     return host;
   }
@@ -96,7 +96,7 @@ export class Host {
     this.write('/etc/machine-id', `${randomBytes(16).toString('hex')}\n`);
     this.write('/etc/hostname', `${this.name}\n`);
     this.write('/etc/hosts', `127.0.0.1 localhost\n${this.address} ${this.name}\n`);
-    if (this.equipment.checkout === 'program')
+    if (this.software.checkout === 'program')
       symlinkSync(`${checkoutInHost}/agent/bin/etcd-agent.js`, this.path('/usr/bin/etcd-agent'));
     this.prepare(this);
   }
@@ -104,7 +104,7 @@ export class Host {
   /** Takes a point-in-time copy of the disk, for `restoreDisk` or a clone. */
   async copyDisk(to: string): Promise<void> {
     const copy = () => this.disk.copyTo(to);
-    await (this.isRunning ? frozen(this.name, copy) : copy());
+    await (this.isRunning ? whileFrozen(this.name, copy) : copy());
   }
 
   /** Replaces the disk with a copy. The host must be off. */
@@ -170,10 +170,10 @@ export class Host {
   /** Shuts the host down cleanly. */
   async shutDown(): Promise<void> {
     await this.run('systemctl', 'poweroff', '--no-block');
-    await this.goesDown();
+    await this.waitForPowerOff();
   }
 
-  private async goesDown(): Promise<void> {
+  private async waitForPowerOff(): Promise<void> {
     const { ended } = this.mustRun();
     const timer = new Promise((_, reject) => {
       setTimeout(() => reject(new Error(`${this.name} did not shut down`)), shutDownMsMax).unref();
@@ -183,8 +183,8 @@ export class Host {
   }
 
   /** Boots the host again after it has started a reboot, which makes systemd-nspawn exit. */
-  async rebooted(): Promise<void> {
-    await this.goesDown();
+  async completeReboot(): Promise<void> {
+    await this.waitForPowerOff();
     await this.boot();
   }
 
@@ -226,8 +226,8 @@ export class Host {
       '--register=no',
       '--keep-unit',
       `--network-namespace-path=/run/netns/${machine}`,
-      ...(this.equipment.checkout === 'program' ? [`--bind-ro=${process.execPath}:/usr/bin/node`] : []),
-      ...(this.equipment.checkout === 'no'
+      ...(this.software.checkout === 'program' ? [`--bind-ro=${process.execPath}:/usr/bin/node`] : []),
+      ...(this.software.checkout === 'no'
         ? []
         : [`--bind-ro=${process.execPath}:${nodeInHost}`, `--bind-ro=${checkout}:${checkoutInHost}:norbind`]),
       '--resolv-conf=off',

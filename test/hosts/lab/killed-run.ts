@@ -4,15 +4,15 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { frozen } from './cgroups.js';
+import { whileFrozen } from './cgroups.js';
 import { openLab } from './lab.js';
-import { bay, bayVariable, checkout, labNamespace } from './places.js';
+import { checkout, labNamespace, slot, slotVariable } from './paths.js';
 import { labProcesses, traces } from './traces.js';
 
 /** Set in the run that is to be killed. */
-const mark = 'ETCD_AGENT_TEST_KILLED_RUN';
-const boots = 'killed run: boots';
-const isAtWork = 'killed run: at work';
+const killedRunVariable = 'ETCD_AGENT_TEST_KILLED_RUN';
+const bootingMarker = 'killed run: boots';
+const runningMarker = 'killed run: at work';
 
 export interface KilledRun {
   /** The resources that the run left behind. */
@@ -20,21 +20,23 @@ export interface KilledRun {
   readonly pids: readonly number[];
 }
 
-export const isKilledRun = process.env[mark] !== undefined;
+export const isKilledRun = process.env[killedRunVariable] !== undefined;
 
 /**
  * Opens a lab with running hosts, freezes one, and starts a program on their network. Returns only if the lab cannot be
  * opened.
  */
-export async function awaitTheEnd(): Promise<void> {
+export async function runUntilKilled(): Promise<void> {
   const parent = process.ppid;
   // Exits if the parent that should kill this run has died.
   setInterval(() => process.ppid === parent || process.exit(1), 500).unref();
-  const opening = await openLab(() => process.stderr.write(`${boots}\n`), { names: ['etcd0', 'etcd1'] });
+  const opening = await openLab(() => process.stderr.write(`${bootingMarker}\n`), {
+    names: ['etcd0', 'etcd1'],
+  });
   if (opening.kind === 'unable') return;
   spawn('ip', ['netns', 'exec', labNamespace, 'sleep', '600'], { stdio: 'ignore', detached: true });
-  await frozen('etcd0', async () => {
-    process.stderr.write(`${isAtWork}\n`);
+  await whileFrozen('etcd0', async () => {
+    process.stderr.write(`${runningMarker}\n`);
     await new Promise(() => {});
   });
 }
@@ -48,7 +50,7 @@ export async function killedRun(file: string, when: 'booting' | 'atWork'): Promi
   // A separate process group lets its workers be killed with it. It does not outlive this process.
   const run = spawn('setpriv', ['--pdeathsig', 'KILL', process.execPath, ...words], {
     cwd: checkout,
-    env: { ...process.env, [mark]: 'yes', [bayVariable]: String(bay.number) },
+    env: { ...process.env, [killedRunVariable]: 'yes', [slotVariable]: String(slot.number) },
     stdio: ['ignore', 'pipe', 'pipe'],
     detached: true,
   });
@@ -59,9 +61,11 @@ export async function killedRun(file: string, when: 'booting' | 'atWork'): Promi
   let printed = '';
   for (const stream of [run.stdout, run.stderr])
     stream.setEncoding('utf8').on('data', (text) => (printed += text));
-  while (!hasEnded(run)) {
+  while (!hasExited(run)) {
     const isTime =
-      when === 'booting' ? printed.includes(boots) && labProcesses().length > 0 : printed.includes(isAtWork);
+      when === 'booting'
+        ? printed.includes(bootingMarker) && labProcesses().length > 0
+        : printed.includes(runningMarker);
     if (isTime) {
       const pids = labProcesses().map(({ pid }) => pid);
       process.kill(-run.pid!, 'SIGKILL');
@@ -73,6 +77,6 @@ export async function killedRun(file: string, when: 'booting' | 'atWork'): Promi
   return undefined;
 }
 
-function hasEnded(run: ChildProcess): boolean {
+function hasExited(run: ChildProcess): boolean {
   return run.pid === undefined || run.exitCode !== null || run.signalCode !== null;
 }

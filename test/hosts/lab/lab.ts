@@ -10,14 +10,14 @@ import { acquireLock, type FileLock, LockedError } from '@etcd-agent/platform';
 import { rotating } from '../../support/rotation.js';
 import { makeCgroups } from './cgroups.js';
 import { type CommandOptions, must, type Output, run, until } from './commands.js';
-import { type Equipment, fromCheckout, Host } from './host.js';
+import { fromCheckout, Host, type HostSoftware } from './host.js';
 import { layered } from './layers.js';
 import { removeLeftovers } from './leftovers.js';
 import { makeNetwork } from './network.js';
-import { bay, cache, checkout, type HostName, hostNames, labNamespace, runDir } from './places.js';
+import { cache, checkout, type HostName, hostNames, labNamespace, runDir, slot } from './paths.js';
 import { type Release, rootFileSystem } from './root-file-system.js';
 
-export type LabOpening =
+export type OpenLabResult =
   | { readonly kind: 'open'; readonly lab: Lab }
   /** This machine cannot run hosts. */
   | { readonly kind: 'unable'; readonly why: string };
@@ -35,9 +35,9 @@ const tools = {
 };
 const installMsMax = 180_000;
 /** Shorter waits are not reported, because they are normal when two labs start at once. */
-const tellAfterMs = 5_000;
+const reportAfterMs = 5_000;
 /** Allows for the longest suite of another run, including building a root file system or packages. */
-const turnMsMax = 900_000;
+const lockWaitMsMax = 900_000;
 
 /**
  * Fails the suite instead of skipping it. The machine can run hosts, but their software or an earlier run's leftovers
@@ -51,7 +51,7 @@ export interface LabOptions {
   /** Defaults to the runbook's three hosts. */
   readonly names?: readonly HostName[];
   /** Each host's software at first boot. Defaults to this checkout. */
-  readonly equip?: (name: HostName) => Equipment;
+  readonly equip?: (name: HostName) => HostSoftware;
   /** Pins the Debian release of hosts whose equipment names none. By default, the release rotates. */
   readonly release?: Release;
 }
@@ -63,16 +63,16 @@ const releaseOfRun =
 export async function openLab(
   prepare: (host: Host) => void,
   { names = hostNames, equip = () => fromCheckout, release = releaseOfRun }: LabOptions = {},
-): Promise<LabOpening> {
-  const lacking = whatLacks();
+): Promise<OpenLabResult> {
+  const lacking = missingPrerequisite();
   if (lacking !== undefined) return { kind: 'unable', why: lacking };
   mkdirSync(cache, { recursive: true });
-  const lock = await waitForTurn(bay.lockFile, 'hosts tests');
+  const lock = await waitForLock(slot.lockFile, 'hosts tests');
   let lab: Lab | undefined;
   try {
-    await oneAtATime('tools', installTools);
+    await withBuildLock('tools', installTools);
     lab = new Lab(lock, equip, release);
-    await removeLeftovers(bay).catch((cause: Error) => {
+    await removeLeftovers(slot).catch((cause: Error) => {
       const next = `next: check which processes use ${runDir}, ip netns list and /proc/mounts`;
       throw new LabFault(`cannot clean up after an earlier lab run: ${cause.message}\n${next}`, { cause });
     });
@@ -89,24 +89,24 @@ export async function openLab(
 }
 
 export class Lab {
-  private readonly made: Host[] = [];
+  private readonly created: Host[] = [];
   private readonly clones: Host[] = [];
 
   constructor(
     private readonly lock: FileLock,
-    private readonly equip: (name: HostName) => Equipment,
+    private readonly equip: (name: HostName) => HostSoftware,
     private readonly release: Release,
   ) {}
 
   get hosts(): readonly Host[] {
-    return this.made;
+    return this.created;
   }
 
   /** The coordinator's state directory. */
   readonly stateDir = join(runDir, 'coordinator');
 
   host(name: HostName): Host {
-    const found = this.made.find((host) => host.name === name);
+    const found = this.created.find((host) => host.name === name);
     if (found === undefined) throw new Error(`there is no host ${name}`);
     return found;
   }
@@ -114,23 +114,23 @@ export class Lab {
   async boot(names: readonly HostName[], prepare: (host: Host) => void): Promise<void> {
     for (const name of names) {
       const equipment = this.equip(name);
-      this.made.push(await Host.create(name, await this.below(equipment), equipment, prepare));
+      this.created.push(await Host.create(name, await this.lowerDirs(equipment), equipment, prepare));
     }
-    await Promise.all(this.made.map((host) => host.boot()));
+    await Promise.all(this.created.map((host) => host.boot()));
   }
 
   /** Creates a powered-off host from a disk copy, using a name that this lab does not have yet. */
   async clone(copy: string, name: HostName): Promise<Host> {
     const equipment = this.equip(name);
-    const clone = await Host.clone(name, await this.below(equipment), equipment, copy);
+    const clone = await Host.clone(name, await this.lowerDirs(equipment), equipment, copy);
     this.clones.push(clone);
     return clone;
   }
 
-  private async below({ layers, release = this.release }: Equipment): Promise<string> {
+  private async lowerDirs({ layers, release = this.release }: HostSoftware): Promise<string> {
     // One lock per release, so that two labs can build different releases in parallel.
-    const root = await oneAtATime(release, () => rootFileSystem(release));
-    return oneAtATime('layers', () =>
+    const root = await withBuildLock(release, () => rootFileSystem(release));
+    return withBuildLock('layers', () =>
       layered(root, layers).catch((cause: Error) => {
         if (!layers.includes('agent')) throw cause;
         throw new LabFault(`cannot install the etcd-agent package for the hosts: ${cause.message}`, {
@@ -153,9 +153,9 @@ export class Lab {
   /** Powers all hosts off and removes everything except the root file system. */
   async clear(): Promise<void> {
     await Promise.all(
-      [...this.made, ...this.clones].filter((host) => host.isRunning).map((host) => host.powerCut()),
+      [...this.created, ...this.clones].filter((host) => host.isRunning).map((host) => host.powerCut()),
     );
-    await removeLeftovers(bay);
+    await removeLeftovers(slot);
   }
 
   /** Clears the lab and releases its slot for another run. */
@@ -174,8 +174,8 @@ function prepared(host: Host, prepare: (host: Host) => void): void {
 }
 
 /** Serializes the creation of resources that all slots share. */
-async function oneAtATime<T>(what: string, make: () => Promise<T>): Promise<T> {
-  const lock = await waitForTurn(join(cache, `making-${what}`), 'building the host images');
+async function withBuildLock<T>(what: string, make: () => Promise<T>): Promise<T> {
+  const lock = await waitForLock(join(cache, `making-${what}`), 'building the host images');
   try {
     return await make();
   } finally {
@@ -184,23 +184,23 @@ async function oneAtATime<T>(what: string, make: () => Promise<T>): Promise<T> {
 }
 
 /** Only one lab at a time can use a slot's names. */
-async function waitForTurn(lockFile: string, purpose: string): Promise<FileLock> {
+async function waitForLock(lockFile: string, purpose: string): Promise<FileLock> {
   const beganMs = performance.now();
-  let told = false;
-  return until('another run of the host tests finishes', turnMsMax, async () => {
+  let reported = false;
+  return until('another run of the host tests finishes', lockWaitMsMax, async () => {
     try {
       return { value: await acquireLock(lockFile, purpose) };
     } catch (error) {
       if (!(error instanceof LockedError)) throw error;
-      const isLong = performance.now() - beganMs > tellAfterMs;
-      if (isLong && !told) process.stderr.write(`hosts: waiting: ${error.message}\n`);
-      told ||= isLong;
+      const isLong = performance.now() - beganMs > reportAfterMs;
+      if (isLong && !reported) process.stderr.write(`hosts: waiting: ${error.message}\n`);
+      reported ||= isLong;
       return { notYet: error.message };
     }
   });
 }
 
-function whatLacks(): string | undefined {
+function missingPrerequisite(): string | undefined {
   if (process.platform !== 'linux') return 'it needs Linux';
   if (process.getuid?.() !== 0) return 'it needs root: network namespaces, mounts and systemd-nspawn';
   const release = existsSync('/etc/os-release') ? readFileSync('/etc/os-release', 'utf8') : '';

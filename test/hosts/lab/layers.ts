@@ -15,7 +15,7 @@ import {
 import { basename, join } from 'node:path';
 import { must } from './commands.js';
 import { agentPackage } from './packages.js';
-import { cache, runDir } from './places.js';
+import { cache, runDir } from './paths.js';
 
 /**
  * `agent`: the etcd-agent package, as `apt install` leaves it. `dnf`: Debian's rpm, dnf and createrepo-c, with no RPM
@@ -106,8 +106,8 @@ async function layerOver(below: string, { name, key, make }: Layer): Promise<str
   for (const old of readdirSync(cache).filter((each) => each.startsWith(prefix))) {
     if (!mounts.includes(join(cache, old))) rmSync(join(cache, old), { recursive: true, force: true });
   }
-  const half = join(runDir, `making-${name}`);
-  const part = (of: string) => join(half, of);
+  const scratch = join(runDir, `making-${name}`);
+  const part = (of: string) => join(scratch, of);
   for (const each of ['upper', 'work', 'root']) mkdirSync(part(each), { recursive: true });
   const options = `lowerdir=${below},upperdir=${part('upper')},workdir=${part('work')}`;
   await must('mount', ['-t', 'overlay', 'overlay', '-o', options, part('root')]);
@@ -117,6 +117,6 @@ async function layerOver(below: string, { name, key, make }: Layer): Promise<str
     await must('umount', [part('root')]);
   }
   renameSync(part('upper'), layer);
-  rmSync(half, { recursive: true, force: true });
+  rmSync(scratch, { recursive: true, force: true });
   return layer;
 }

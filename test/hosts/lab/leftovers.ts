@@ -8,17 +8,17 @@ import { removeCgroups } from './cgroups.js';
 import { must } from './commands.js';
 import { removeNetwork } from './network.js';
 import {
-  type Bay,
-  bays,
-  bayVariable,
   fiveHostNames,
   namespaceConfig,
   namespaceOf,
-  bay as ownBay,
-} from './places.js';
+  slot as ownSlot,
+  type Slot,
+  slots,
+  slotVariable,
+} from './paths.js';
 
 /** Of an earlier run that was killed, or of this one. The bay's lock is held. */
-export async function removeLeftovers(of: Bay): Promise<void> {
+export async function removeLeftovers(of: Slot): Promise<void> {
   await removeCgroups(of);
   await removeNetwork(of);
   rmSync(namespaceConfig(namespaceOf('bridge', of)), { recursive: true, force: true });
@@ -37,12 +37,12 @@ export async function removeLeftovers(of: Bay): Promise<void> {
 /** vitest calls it before the first file: not each run opens a lab in every bay. */
 export async function setup(): Promise<void> {
   // A job that was assigned a slot leaves the other one to its concurrent job.
-  const own = process.env[bayVariable] === undefined ? bays : [ownBay];
-  for (const bay of own.filter(({ runDir }) => existsSync(runDir))) {
+  const own = process.env[slotVariable] === undefined ? slots : [ownSlot];
+  for (const slot of own.filter(({ runDir }) => existsSync(runDir))) {
     try {
-      const lock = await acquireLock(bay.lockFile, 'removing what a killed run left');
+      const lock = await acquireLock(slot.lockFile, 'removing what a killed run left');
       // Where it does not work, the next lab in this bay says why.
-      await removeLeftovers(bay).catch(() => {});
+      await removeLeftovers(slot).catch(() => {});
       await lock.release();
     } catch (error) {
       // Somebody is at work there.

@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Host } from './host.js';
-import { labNamespace, namespaceConfig } from './places.js';
+import { labNamespace, namespaceConfig } from './paths.js';
 
 /** IP addresses by name. */
 export type Records = Readonly<Record<string, string>>;

@@ -4,14 +4,14 @@
  */
 import { must, run } from './commands.js';
 import {
-  type Bay,
   fiveHostNames,
   type HostName,
   hostAddresses,
   labNamespace,
   namespaceOf,
+  type Slot,
   subnet,
-} from './places.js';
+} from './paths.js';
 
 export async function makeNetwork(): Promise<void> {
   const ip = (...args: string[]) => must('ip', args);
@@ -26,11 +26,11 @@ export async function makeNetwork(): Promise<void> {
 }
 
 /** Assigns the host's default address, or another one in the subnet. */
-export async function giveAddress(host: HostName, address: string = hostAddresses[host]): Promise<void> {
+export async function addAddress(host: HostName, address: string = hostAddresses[host]): Promise<void> {
   await must('ip', ['-n', namespaceOf(host), 'addr', 'add', `${address}/${subnet.bits}`, 'dev', 'eth0']);
 }
 
-export async function takeAddress(host: HostName): Promise<void> {
+export async function removeAddress(host: HostName): Promise<void> {
   const own = `${hostAddresses[host]}/${subnet.bits}`;
   await must('ip', ['-n', namespaceOf(host), 'addr', 'delete', own, 'dev', 'eth0']);
 }
@@ -61,22 +61,22 @@ async function addHost(host: HostName): Promise<void> {
     namespace,
   );
   await ip('-n', labNamespace, 'link', 'set', port, 'master', 'br0', 'up');
-  await giveAddress(host);
+  await addAddress(host);
   await ip('-n', namespace, 'link', 'set', 'eth0', 'up');
 }
 
 /** Kills all processes in a lab's namespaces and removes the namespaces, if they exist. */
-export async function removeNetwork(of: Bay): Promise<void> {
+export async function removeNetwork(of: Slot): Promise<void> {
   const there = new Set((await must('ip', ['netns', 'list'])).split('\n').map((line) => line.split(' ')[0]));
   for (const namespace of [...fiveHostNames, 'bridge'].map((name) => namespaceOf(name, of))) {
     if (!there.has(namespace)) continue;
     const pids = (await run('ip', ['netns', 'pids', namespace])).stdout.split('\n').filter(Boolean);
-    for (const pid of pids) endProcess(Number(pid));
+    for (const pid of pids) killProcess(Number(pid));
     await must('ip', ['netns', 'delete', namespace]);
   }
 }
 
-function endProcess(pid: number): void {
+function killProcess(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL');
   } catch {

@@ -6,7 +6,7 @@ import { expect } from 'vitest';
 import { until } from './commands.js';
 import type { Host } from './host.js';
 import type { Lab } from './lab.js';
-import { checkout, runDir } from './places.js';
+import { checkout, runDir } from './paths.js';
 
 export interface Finding {
   readonly node: string;
@@ -81,7 +81,7 @@ async function initialiseFrom(lab: Lab, topology: string): Promise<void> {
 }
 
 /** Waits for the agent's port, which is not yet open when the service has just started. */
-export async function listening(host: Host): Promise<void> {
+export async function waitForAgentPort(host: Host): Promise<void> {
   await until(`the agent on ${host.name} listens`, 60_000, async () => {
     const { code, stderr } = await host.run('bash', '-c', 'exec 3<>/dev/tcp/127.0.0.1/2400');
     return code === 0 ? { value: true } : { notYet: stderr };
@@ -148,7 +148,7 @@ export async function connected(lab: Lab): Promise<Record<string, boolean>> {
   return Object.fromEntries((await status(lab)).agents.map(({ name, connected }) => [name, connected]));
 }
 
-export async function agentSeen(lab: Lab, name: string) {
+export async function probeAgent(lab: Lab, name: string) {
   const agent = (await status(lab)).agents.find((each) => each.name === name);
   return agent?.connected === true ? { value: agent } : { notYet: JSON.stringify(agent) };
 }
@@ -157,7 +157,7 @@ export async function agentSeen(lab: Lab, name: string) {
  * Waits until `coordinator status` reports no problem, with exactly one healthy voter per node. Returns the member IDs
  * by node name.
  */
-export async function whole(lab: Lab): Promise<Record<string, string>> {
+export async function waitForHealthyCluster(lab: Lab): Promise<Record<string, string>> {
   return until('coordinator status reports no problem', 60_000, async () => {
     const { code, members } = await status(lab);
     const names = members.map(({ name }) => name).sort();

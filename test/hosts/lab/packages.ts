@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { describe, must } from './commands.js';
 import type { Host } from './host.js';
-import { cache, checkout } from './places.js';
+import { cache, checkout } from './paths.js';
 
 interface AgentPackage {
   readonly deb: string;
@@ -13,23 +13,23 @@ interface AgentPackage {
 /** An uncached build takes two minutes on two busy cores. */
 const buildMsMax = 420_000;
 
-let own: Promise<string[]> | undefined;
+let defaultBuild: Promise<string[]> | undefined;
 
 /** The agent's packages for this checkout. The build runs once per test file. */
 export function agentPackage(): Promise<AgentPackage> {
-  own ??= build([]);
-  return own.then(find);
+  defaultBuild ??= build([]);
+  return defaultBuild.then(find);
 }
 
 /** The coordinator's .deb, from the same build. */
 export async function coordinatorPackage(): Promise<string> {
-  own ??= build([]);
-  return named(await own, /^.*\/etcd-coordinator_.*_amd64\.deb$/)[0];
+  defaultBuild ??= build([]);
+  return named(await defaultBuild, /^.*\/etcd-coordinator_.*_amd64\.deb$/)[0];
 }
 
 export async function coordinatorRpm(): Promise<string> {
-  own ??= build([]);
-  return named(await own, /^.*\/etcd-coordinator-[\d.]+-1\.x86_64\.rpm$/)[0];
+  defaultBuild ??= build([]);
+  return named(await defaultBuild, /^.*\/etcd-coordinator-[\d.]+-1\.x86_64\.rpm$/)[0];
 }
 
 let newer: Promise<AgentPackage> | undefined;
@@ -56,7 +56,7 @@ export async function arm64Packages(): Promise<{ agentRpm: string; coordinatorDe
 export const packageMsMax = 180_000;
 
 /** Runs a slow program that must succeed, such as a package manager. */
-export async function patient(host: Host, program: string, ...args: string[]): Promise<string> {
+export async function runSlow(host: Host, program: string, ...args: string[]): Promise<string> {
   const output = await host.runWith({ timeoutMs: packageMsMax }, program, ...args);
   if (output.code !== 0) throw new Error(`on ${host.name}: ${describe([program, ...args], output)}`);
   return output.stdout;

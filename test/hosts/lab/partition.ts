@@ -4,7 +4,7 @@
  */
 import { must } from './commands.js';
 import { portOf } from './network.js';
-import { type HostName, labNamespace, subnet } from './places.js';
+import { type HostName, labNamespace, subnet } from './paths.js';
 
 export type Side = HostName | 'coordinator' | 'application';
 
@@ -12,7 +12,7 @@ export type Side = HostName | 'coordinator' | 'application';
 const table = 'bridge cuts';
 
 /** Drops packets from `from` to `to`, and in the other direction unless `oneWay` is set. Existing partitions remain. */
-export async function cut(
+export async function partitionNetwork(
   from: readonly Side[],
   to: readonly Side[],
   { oneWay = false }: { readonly oneWay?: boolean } = {},
@@ -25,17 +25,17 @@ export async function cut(
   await nft([
     `add table ${table}`,
     ...chains,
-    ...ways.map(([a, b]) => `add rule ${table} ${dropping(a, b)}`),
+    ...ways.map(([a, b]) => `add rule ${table} ${dropRule(a, b)}`),
   ]);
 }
 
 /** Removes all partitions. */
-export async function mend(): Promise<void> {
+export async function healPartitions(): Promise<void> {
   // Deleting a missing table fails, so it is added first.
   await nft([`add table ${table}`, `delete table ${table}`]);
 }
 
-function dropping(from: Side, to: Side): string {
+function dropRule(from: Side, to: Side): string {
   if (isAtBridge(from)) return `output oifname "${portOf(to)}" ip saddr ${subnet[from]} drop`;
   if (isAtBridge(to)) return `input iifname "${portOf(from)}" ip daddr ${subnet[to]} drop`;
   return `forward iifname "${portOf(from)}" oifname "${portOf(to)}" drop`;

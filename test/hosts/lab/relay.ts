@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
-import { labNamespace, runDir, subnet } from './places.js';
+import { labNamespace, runDir, subnet } from './paths.js';
 
 /** The lab has no route to this machine's loopback interface, so a Unix socket carries the connections across. */
 export async function relayIntoLab(port: number): Promise<{ address: string; stop(): void }> {

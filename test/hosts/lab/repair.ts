@@ -6,7 +6,7 @@ import type { Host } from './host.js';
 export const repairFile = '/var/lib/etcd-agent/repair.json';
 
 /** Resolves with the stage as soon as the host's repair journal reaches one of `stages`. */
-export async function repairReaches(
+export async function waitForRepairStage(
   host: Host,
   stages: readonly string[],
   withinMs: number,

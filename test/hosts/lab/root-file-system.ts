@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { must } from './commands.js';
-import { cache, checkout } from './places.js';
+import { cache, checkout } from './paths.js';
 
 const packages = [
   ...['systemd', 'systemd-sysv', 'dbus', 'iproute2', 'libstdc++6', 'openssh-server', 'sudo'],
@@ -50,12 +50,12 @@ export async function rootFileSystem(release: Release): Promise<string> {
   process.stderr.write(
     `hosts: building a Debian ${archive.suite} root file system, once (a minute or two)\n`,
   );
-  const half = `${root}.half`;
-  await debootstrap(archive, half);
+  const partial = `${root}.half`;
+  await debootstrap(archive, partial);
   // A package enables its service on installation, and the release's preset would enable it again on a first boot.
-  await must('systemctl', [`--root=${half}`, 'disable', ...disabledUnits]);
-  await must('systemctl', [`--root=${half}`, 'mask', ...maskedTimers.map((name) => `${name}.timer`)]);
-  renameSync(half, root);
+  await must('systemctl', [`--root=${partial}`, 'disable', ...disabledUnits]);
+  await must('systemctl', [`--root=${partial}`, 'mask', ...maskedTimers.map((name) => `${name}.timer`)]);
+  renameSync(partial, root);
   return root;
 }
 

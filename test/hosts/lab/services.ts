@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import { until } from './commands.js';
 import type { Host } from './host.js';
-import { checkoutInHost, nodeInHost } from './places.js';
+import { checkoutInHost, nodeInHost } from './paths.js';
 
 export function property(host: Host, unit: string, name: string): Promise<string> {
   return host.must('systemctl', 'show', '--value', '-p', name, unit);
@@ -28,7 +28,7 @@ export async function kill(host: Host, unit: string): Promise<void> {
 }
 
 /** Waits until the unit's main PID differs from `than`. The old process may still accept connections while it dies. */
-export function another(host: Host, unit: string, than: string, limitMs = 60_000): Promise<string> {
+export function waitForNewPid(host: Host, unit: string, than: string, limitMs = 60_000): Promise<string> {
   return until(`a new main process of ${unit}`, limitMs, async () => {
     const pid = await property(host, unit, 'MainPID');
     return pid !== '0' && pid !== than ? { value: pid } : { notYet: pid };

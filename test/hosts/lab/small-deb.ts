@@ -6,7 +6,7 @@ import { chmodSync, copyFileSync, mkdirSync, rmSync, statSync, writeFileSync } f
 import { basename, dirname, join } from 'node:path';
 import { must } from './commands.js';
 import type { Host } from './host.js';
-import { checkout, checkoutInHost, runDir } from './places.js';
+import { checkout, checkoutInHost, runDir } from './paths.js';
 
 const control = (version: string) => `Package: etcd-agent
 Version: ${version}

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { cleanEnvironment, must, type Output } from './commands.js';
 import type { Host } from './host.js';
 import type { Lab } from './lab.js';
-import { checkout, hostAddresses, labNamespace, runDir } from './places.js';
+import { checkout, hostAddresses, labNamespace, runDir } from './paths.js';
 
 const home = join(runDir, 'ssh');
 const key = join(home, 'id');
@@ -19,7 +19,7 @@ export const sshConfig = join(home, 'config');
 
 /** An sftp transfer blocks while this file exists on the host. */
 const hold = '/run/hold-sftp';
-const held = `#!/bin/sh
+const pausableSftp = `#!/bin/sh
 while [ -e ${hold} ]; do sleep 0.1; done
 exec /usr/lib/openssh/sftp-server
 `;
@@ -46,7 +46,7 @@ export async function makeOperator(
 
 /** Starts sshd with new host keys and an sftp server that can be paused. */
 export async function startSshd(host: Host): Promise<void> {
-  host.write('/usr/local/bin/sftp-held', held);
+  host.write('/usr/local/bin/sftp-held', pausableSftp);
   host.write('/etc/ssh/sshd_config.d/lab.conf', 'UseDNS no\nMaxStartups 100\n');
   const makeReady = `chmod +x /usr/local/bin/sftp-held; rm -f /etc/ssh/ssh_host_*; ssh-keygen -q -A
     sed -i 's|^Subsystem.*|Subsystem sftp /usr/local/bin/sftp-held|' /etc/ssh/sshd_config; systemctl start ssh`;
@@ -61,13 +61,13 @@ export async function authorise(host: Host, account: string): Promise<void> {
 }
 
 /** Adds the host's key to the known hosts. */
-export async function makeKnown(host: Host): Promise<void> {
+export async function addKnownHost(host: Host): Promise<void> {
   const hostKey = await host.must('cat', '/etc/ssh/ssh_host_ed25519_key.pub');
   appendFileSync(knownHosts, `${host.address} ${hostKey}\n`);
 }
 
-export const holdCopies = (host: Host) => host.must('touch', hold);
-export const letCopiesGo = (host: Host) => host.must('rm', '-f', hold);
+export const pauseCopies = (host: Host) => host.must('touch', hold);
+export const resumeCopies = (host: Host) => host.must('rm', '-f', hold);
 
 /** Kills the account's sshd processes. They appear to belong to root, so the UID is read from their status file. */
 export async function cutConnections(host: Host, account: string): Promise<void> {
@@ -79,7 +79,7 @@ export async function cutConnections(host: Host, account: string): Promise<void>
 }
 
 /** Returns the upload directories that `install` has left on the host. */
-export async function roomsOn(host: Host): Promise<string[]> {
+export async function uploadDirsOn(host: Host): Promise<string[]> {
   const names = await host.must('find', '/var/tmp', '-maxdepth', '1', '-name', 'etcd-agent-install.*');
   return names.split('\n').filter((name) => name !== '');
 }
@@ -92,15 +92,15 @@ export async function processesOn(host: Host, program: string): Promise<string[]
   return stdout.split('\n').filter((line) => line !== '');
 }
 
-export interface UnderWay {
+export interface RunningCoordinator {
   /** Returns the progress output so far. */
-  said(): string;
+  progress(): string;
   kill(signal: NodeJS.Signals): void;
   readonly ended: Promise<Output>;
 }
 
 /** Starts the `coordinator` in the background, so that a test can interrupt it. */
-export function startCoordinator(lab: Lab, args: readonly string[]): UnderWay {
+export function startCoordinator(lab: Lab, args: readonly string[]): RunningCoordinator {
   const program = join(checkout, 'coordinator', 'bin', 'coordinator.js');
   const words = ['netns', 'exec', labNamespace, process.execPath, program, '--state', lab.stateDir, ...args];
   const child = spawn('ip', words, { env: cleanEnvironment, stdio: ['ignore', 'pipe', 'pipe'] });
@@ -111,5 +111,5 @@ export function startCoordinator(lab: Lab, args: readonly string[]): UnderWay {
     });
   }
   const ended = new Promise<Output>((resolve) => child.once('close', (code) => resolve({ code, ...text })));
-  return { said: () => text.stderr, kill: (signal) => child.kill(signal), ended };
+  return { progress: () => text.stderr, kill: (signal) => child.kill(signal), ended };
 }

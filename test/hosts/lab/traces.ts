@@ -13,7 +13,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { must } from './commands.js';
-import { cache, prefix, runDir } from './places.js';
+import { cache, prefix, runDir } from './paths.js';
 
 const namespaces = '/run/netns';
 /** systemd-nspawn's runtime directory. */
@@ -22,7 +22,7 @@ const machines = '/run/systemd/nspawn';
 /** Returns one line per remaining resource. */
 export async function traces(): Promise<string[]> {
   return [
-    ...labProcesses().map(({ pid, words }) => `process ${pid}: ${words}`),
+    ...labProcesses().map(({ pid, commandLine }) => `process ${pid}: ${commandLine}`),
     ...named(namespaces).map((name) => `network namespace ${name}`),
     ...mounts().map((path) => `mount ${path}`),
     ...(await controlGroups()).map((name) => `control group ${name}`),
@@ -34,19 +34,19 @@ export async function traces(): Promise<string[]> {
 }
 
 /** Returns the hosts' processes, their systemd-nspawn processes and any others in the lab's network namespaces. */
-export function labProcesses(): { readonly pid: number; readonly words: string }[] {
+export function labProcesses(): { readonly pid: number; readonly commandLine: string }[] {
   const networks = new Set(named(namespaces).map((name) => statSync(join(namespaces, name)).ino));
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
     .flatMap((name) => {
       try {
-        const words = readFileSync(`/proc/${name}/cmdline`, 'utf8').replaceAll('\0', ' ').trim();
+        const commandLine = readFileSync(`/proc/${name}/cmdline`, 'utf8').replaceAll('\0', ' ').trim();
         const network = Number(/\d+/.exec(readlinkSync(`/proc/${name}/ns/net`))?.[0]);
         const isOurs =
           networks.has(network) ||
-          words.includes(`--machine=${prefix}-`) ||
+          commandLine.includes(`--machine=${prefix}-`) ||
           readFileSync(`/proc/${name}/cgroup`, 'utf8').includes(`/${prefix}-`);
-        return isOurs ? [{ pid: Number(name), words }] : [];
+        return isOurs ? [{ pid: Number(name), commandLine }] : [];
       } catch {
         // The process has exited.
         return [];

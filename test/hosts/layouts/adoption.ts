@@ -6,7 +6,7 @@ import { type Document, parseDocument } from 'yaml';
 import { type Output, until } from '../lab/commands.js';
 import type { Host } from '../lab/host.js';
 import type { Lab } from '../lab/lab.js';
-import { runDir } from '../lab/places.js';
+import { runDir } from '../lab/paths.js';
 import { adoptOptions } from './agents.js';
 import { footprint } from './footprint.js';
 import { type Client, type ForeignCluster, type Layout, mustEtcdctl } from './layout.js';

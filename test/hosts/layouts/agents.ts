@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { Host } from '../lab/host.js';
 import type { Lab } from '../lab/lab.js';
-import { runDir } from '../lab/places.js';
+import { runDir } from '../lab/paths.js';
 import { smallDeb } from '../lab/small-deb.js';
 import * as ssh from '../lab/ssh.js';
 import { type Client, connectionOptions, onAll } from './layout.js';
@@ -42,7 +42,7 @@ export async function inspectAndInit(lab: Lab, admin: Client): Promise<void> {
   await onAll(lab, async (host) => {
     await ssh.startSshd(host);
     await ssh.authorise(host, 'root');
-    await ssh.makeKnown(host);
+    await ssh.addKnownHost(host);
   });
 }
 

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { installCondaProgram } from '../../support/conda-program.js';
 import { kubernetesVersion } from '../../worlds/kubernetes/binary.js';
 import type { Host } from '../lab/host.js';
-import { checkout } from '../lab/places.js';
+import { checkout } from '../lab/paths.js';
 import { imageRoot, installKubeletStandIn, standInUnit } from './kubelet-stand-in.js';
 import {
   clientUrls,

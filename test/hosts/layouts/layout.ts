@@ -5,7 +5,7 @@ import { type EtcdVersion, etcdBinaries } from '../../support/etcd-binaries.js';
 import { type Output, run, until } from '../lab/commands.js';
 import type { Host } from '../lab/host.js';
 import type { Lab } from '../lab/lab.js';
-import { labNamespace, runDir } from '../lab/places.js';
+import { labNamespace, runDir } from '../lab/paths.js';
 
 /** Connection settings. Paths are on the test machine. */
 export interface Client {

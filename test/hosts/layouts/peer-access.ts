@@ -1,6 +1,6 @@
 import { run } from '../lab/commands.js';
 import type { Lab } from '../lab/lab.js';
-import { namespaceOf } from '../lab/places.js';
+import { namespaceOf } from '../lab/paths.js';
 import { type Client, onAll } from './layout.js';
 
 /**

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { rotating } from '../../support/rotation.js';
 import { must } from '../lab/commands.js';
 import type { Host } from '../lab/host.js';
-import { checkout } from '../lab/places.js';
+import { checkout } from '../lab/paths.js';
 import {
   clientUrls,
   copyToHost,

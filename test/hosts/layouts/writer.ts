@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 import { expect } from 'vitest';
 import { StreamClient } from '../../worlds/loopback/stream-client.js';
 import { cleanEnvironment, until } from '../lab/commands.js';
-import { checkout, labNamespace, runDir } from '../lab/places.js';
+import { checkout, labNamespace, runDir } from '../lab/paths.js';
 import { type Client, etcdctl } from './layout.js';
 import type { Report } from './writer-main.js';
 

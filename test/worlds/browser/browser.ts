@@ -5,7 +5,7 @@ import { chromiumEnvironment, chromiumProgram } from './chromium.js';
 export interface OpenPage {
   readonly page: Page;
   /** Requests to other origins, CSP violations, uncaught exceptions and dialogs. */
-  readonly offences: readonly string[];
+  readonly forbiddenEvents: readonly string[];
 }
 
 export const desktop = { width: 1280, height: 800 } as const;
@@ -45,19 +45,22 @@ export async function openPage(
   });
   context.setDefaultTimeout(waitMsMax);
   const page = await context.newPage();
-  const offences: string[] = [];
+  const forbiddenEvents: string[] = [];
   page.on('request', (request) => {
-    if (new URL(request.url()).origin !== new URL(url).origin) offences.push(`request: ${request.url()}`);
+    if (new URL(request.url()).origin !== new URL(url).origin)
+      forbiddenEvents.push(`request: ${request.url()}`);
   });
-  page.on('pageerror', (error) => offences.push(`exception: ${error.message}`));
+  page.on('pageerror', (error) => forbiddenEvents.push(`exception: ${error.message}`));
   page.on('dialog', (dialog) => {
-    offences.push(`dialog: ${dialog.message()}`);
+    forbiddenEvents.push(`dialog: ${dialog.message()}`);
     void dialog.dismiss();
   });
-  await page.exposeFunction('reportViolation', (directive: string) => offences.push(`CSP: ${directive}`));
+  await page.exposeFunction('reportViolation', (directive: string) =>
+    forbiddenEvents.push(`CSP: ${directive}`),
+  );
   await page.addInitScript(
     `addEventListener('securitypolicyviolation', (event) => reportViolation(event.violatedDirective))`,
   );
   await page.goto(url);
-  return { page, offences };
+  return { page, forbiddenEvents };
 }

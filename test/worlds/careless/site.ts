@@ -46,7 +46,7 @@ const archives = new Map<EtcdVersion, Archive>();
 export class Site {
   /** The topologies that were in force before each command, oldest first. */
   readonly history: Topology[] = [];
-  private readonly squatters: Server[] = [];
+  private readonly portBlockers: Server[] = [];
   private readonly walDisks = new Map<string, SmallDisk>();
   private readonly spares: NodeEntry[];
 
@@ -80,7 +80,7 @@ export class Site {
   }
 
   get hosts(): TestNode[] {
-    return this.cluster.nodes.filter(({ agentRuns }) => agentRuns);
+    return this.cluster.nodes.filter(({ agentIsRunning: agentRuns }) => agentRuns);
   }
 
   /** The output of `coordinator topology`, without the cost of a process. */
@@ -119,10 +119,10 @@ export class Site {
   async installAgents(): Promise<void> {
     for (const { name, address } of this.inForce().nodes) {
       const node = this.cluster.node(name);
-      if (node.agentRuns) continue;
+      if (node.agentIsRunning) continue;
       node.address = address === 'localhost' ? '127.0.0.1' : address;
       node.configure({ etcdBinary: 'auto' });
-      await this.cluster.giveTokens([name]);
+      await this.cluster.installTokens([name]);
       await node.startAgent();
     }
   }
@@ -130,8 +130,8 @@ export class Site {
   /** Makes the agent answer on every loopback address, like a host that has both its old and its new address. */
   async addAddress(name: string): Promise<void> {
     const node = this.cluster.node(name);
-    if (!node.agentRuns) return;
-    await node.endAgent('SIGTERM');
+    if (!node.agentIsRunning) return;
+    await node.terminateAgent('SIGTERM');
     node.configure({ etcdBinary: 'auto', listen: `"0.0.0.0:${node.ports.agent}"` });
     await node.startAgent();
   }
@@ -140,7 +140,7 @@ export class Site {
   async occupy(address: string, port?: number): Promise<number> {
     const chosen = port ?? (await freePort());
     const server = createServer((socket) => socket.destroy());
-    this.squatters.push(server);
+    this.portBlockers.push(server);
     // An error means that an earlier edit has occupied it.
     await new Promise<unknown>((resolve) =>
       server
@@ -169,7 +169,7 @@ export class Site {
   }
 
   close(): Promise<void> {
-    for (const server of this.squatters) server.close();
+    for (const server of this.portBlockers) server.close();
     for (const disk of this.walDisks.values()) disk.unmount();
     return this.cluster.close();
   }

@@ -62,18 +62,18 @@ function schemaValues({
   anyOf,
   minimum = 0,
   maximum = 0,
-  default: usual = 1,
+  default: defaultValue = 1,
 }: Schema): Values | undefined {
   if (words !== undefined) return wordValues(words);
   if (range !== undefined && anyOf !== undefined) {
     const { careless } = schemaValues(anyOf[0]!)!;
-    return { plausible: [usual], careless: [...careless, '8G', '8KiB', '8 gigs', '1,5GiB'] };
+    return { plausible: [defaultValue], careless: [...careless, '8G', '8KiB', '8 gigs', '1,5GiB'] };
   }
   if (range !== undefined)
     return { plausible: ['10s', '12.5s', '0m11s'], careless: [10, '10 sec', '-1s', '99999d'] };
   if (type !== 'integer') return undefined;
   return {
-    plausible: [usual],
+    plausible: [defaultValue],
     careless: [minimum - 1, minimum, 8, 32, 256, 8192, maximum, maximum + 1, '8GiB'],
   };
 }
@@ -118,26 +118,28 @@ export const cipherSuites: Setting = {
 };
 
 export function optionsOf(help: string): Setting[] {
-  return [...help.matchAll(/^ {2}--([a-z0-9-]+)(?: '?(.*?)'?)?$/gm)].flatMap(([, flag = '', usual = '']) => {
-    const values = reachesOutside.test(flag)
-      ? undefined
-      : optionValues(flag.replace('experimental-', ''), usual);
-    const variable = `ETCD_${flag.toUpperCase().replaceAll('-', '_')}`;
-    return values === undefined ? [] : [{ path: ['etcd', 'options', variable], ...values }];
-  });
+  return [...help.matchAll(/^ {2}--([a-z0-9-]+)(?: '?(.*?)'?)?$/gm)].flatMap(
+    ([, flag = '', defaultValue = '']) => {
+      const values = reachesOutside.test(flag)
+        ? undefined
+        : optionValues(flag.replace('experimental-', ''), defaultValue);
+      const variable = `ETCD_${flag.toUpperCase().replaceAll('-', '_')}`;
+      return values === undefined ? [] : [{ path: ['etcd', 'options', variable], ...values }];
+    },
+  );
 }
 
-function optionValues(flag: string, usual: string): Values | undefined {
+function optionValues(flag: string, defaultValue: string): Values | undefined {
   if (enumerations[flag] !== undefined) return wordValues(enumerations[flag]);
-  if (/^(true|false)$/.test(usual) || /(mlock|gateway|on-defrag)$/.test(flag))
+  if (/^(true|false)$/.test(defaultValue) || /(mlock|gateway|on-defrag)$/.test(flag))
     return { plausible: [true, false], careless: ['yes', 'ture', 1, ''] };
   // The largest valid number stays small enough to be the size of a buffer.
-  if (/^\d+$/.test(usual) || /(entries|megabytes|streams)$/.test(flag))
+  if (/^\d+$/.test(defaultValue) || /(entries|megabytes|streams)$/.test(flag))
     return {
-      plausible: [2 * Number(usual) || 1000],
+      plausible: [2 * Number(defaultValue) || 1000],
       careless: [-1, 0, 1, 2, 1_000_000, '9'.repeat(20), '10k'],
     };
-  if (/^\d+(ms|s|m|h)$/.test(usual) || /(interval|time)$/.test(flag))
+  if (/^\d+(ms|s|m|h)$/.test(defaultValue) || /(interval|time)$/.test(flag))
     return { plausible: ['5s', '1m'], careless: [30, '0s', '-1s', '10ms', '1d', '9999h'] };
   return undefined;
 }

@@ -3,13 +3,13 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { memberIdFromUint64 } from '@etcd-agent/etcd';
 import { expect } from 'vitest';
-import { writtenKeys } from '../../hosts/lab/application.js';
+import { writtenKeyPrefix } from '../../hosts/lab/application.js';
 import { flipBytes, lastIndex, walDir } from '../../hosts/lab/data-dir.js';
 import type { Host } from '../../hosts/lab/host.js';
-import { giveAddress, takeAddress } from '../../hosts/lab/network.js';
-import { enrol, listening } from '../../hosts/lab/operator.js';
-import { cut, type Side } from '../../hosts/lab/partition.js';
-import { runDir } from '../../hosts/lab/places.js';
+import { addAddress, removeAddress } from '../../hosts/lab/network.js';
+import { enrol, waitForAgentPort } from '../../hosts/lab/operator.js';
+import { partitionNetwork, type Side } from '../../hosts/lab/partition.js';
+import { runDir } from '../../hosts/lab/paths.js';
 import { mainPid } from '../../hosts/lab/services.js';
 import { dataDir, type HostsWorld } from './hosts-world.js';
 
@@ -31,7 +31,7 @@ export async function wipe(host: Host, etcd: 'running' | 'killed'): Promise<void
 export async function corruptWal(host: Host): Promise<void> {
   // If etcd were killed first, systemd would restart it while its files are being changed.
   await signalEtcd(host, 'STOP');
-  flipBytes(host.path(walDir(dataDir)), writtenKeys);
+  flipBytes(host.path(walDir(dataDir)), writtenKeyPrefix);
   await signalEtcd(host, 'KILL');
 }
 
@@ -48,19 +48,19 @@ export async function reboot(host: Host): Promise<void> {
 
 export async function loseAddress(host: Host, forMs: number): Promise<void> {
   await host.powerCut();
-  await takeAddress(host.name);
+  await removeAddress(host.name);
   await sleep(forMs);
   await host.boot();
 }
 
 export function regainAddress(host: Host): Promise<void> {
-  return giveAddress(host.name);
+  return addAddress(host.name);
 }
 
 /** Partitions the host from the other hosts, the coordinator and the application. */
-export function silence(host: Host, { hosts }: HostsWorld): Promise<void> {
+export function isolateHost(host: Host, { hosts }: HostsWorld): Promise<void> {
   const others: Side[] = hosts.filter((each) => each !== host).map(({ name }) => name);
-  return cut([host.name], [...others, 'coordinator', 'application']);
+  return partitionNetwork([host.name], [...others, 'coordinator', 'application']);
 }
 
 /** Gives the host a fresh disk, and follows the procedure in docs/maintenance.md. */
@@ -70,7 +70,7 @@ export async function reinstall(host: Host, { lab }: HostsWorld, forMs: number):
   await sleep(forMs);
   await host.boot();
   await host.must('systemctl', 'enable', '--now', 'etcd-agent');
-  await listening(host);
+  await waitForAgentPort(host);
   await enrol(lab, host, { replace: true });
   expect(await lab.coordinator(['bootstrap', '--yes'])).toMatchObject({ code: 0 });
 }
@@ -89,7 +89,7 @@ export async function copyDisk(
   const copy = join(copies, `${host.name}-${Math.round(performance.now())}`);
   const { header } = await world.application.answer('status', host);
   await host.copyDisk(copy);
-  await world.remembered(
+  await world.waitUntilRecorded(
     host,
     memberIdFromUint64(header.member_id),
     lastIndex(join(copy, walDir(dataDir))),
@@ -116,7 +116,7 @@ export async function killAgent(host: Host, forMs: number): Promise<void> {
 /** Moves the data away, mounts an empty file system of the given size in its place, and kills etcd. */
 export async function newDisk(host: Host, mebibytes: number): Promise<void> {
   const pid = await mainPid(host, 'etcd');
-  const nodeAddress = `mv ${dataDir} ${dataDir}.before; mkdir ${dataDir}`;
+  const moveAway = `mv ${dataDir} ${dataDir}.before; mkdir ${dataDir}`;
   const mount = `mount -t tmpfs -o size=${mebibytes}m,mode=700,uid=etcd,gid=etcd lab ${dataDir}`;
-  await host.must('sh', '-c', `set -e; ${nodeAddress}; ${mount}; kill -KILL ${pid}`);
+  await host.must('sh', '-c', `set -e; ${moveAway}; ${mount}; kill -KILL ${pid}`);
 }

@@ -8,17 +8,17 @@ import { Application } from '../../hosts/lab/application.js';
 import { until } from '../../hosts/lab/commands.js';
 import type { Host } from '../../hosts/lab/host.js';
 import type { Lab } from '../../hosts/lab/lab.js';
-import { enrol, listening } from '../../hosts/lab/operator.js';
-import { mend } from '../../hosts/lab/partition.js';
-import type { HostName } from '../../hosts/lab/places.js';
+import { enrol, waitForAgentPort } from '../../hosts/lab/operator.js';
+import { healPartitions } from '../../hosts/lab/partition.js';
+import type { HostName } from '../../hosts/lab/paths.js';
 import { repairFile } from '../../hosts/lab/repair.js';
-import { type Sight, unwhole, watchLists } from './member-lists.js';
+import { type MemberView, watchLists, whyUnhealthy } from './member-lists.js';
 
 export const dataDir = '/var/lib/etcd/default.etcd';
 const permit = 'run/etcd-agent/may-start-empty';
 
 /** Short timeouts keep the tests fast. `hold: 0s` allows repeated repairs of one node. */
-export const impatient = {
+export const fastHealing = {
   watch: '2s',
   hang: '5s',
   hangUptime: '5s',
@@ -34,7 +34,7 @@ const pauseMs = 500;
 /** A repair and a boot each take two seconds on an idle machine, but the machine may be busy. */
 const healedMsMax = 90_000;
 
-export interface RoundEnd {
+export interface RoundExpectations {
   /** The hosts whose member must be replaced. All others must keep their member ID. */
   readonly replaced?: readonly Host[];
   readonly withinMs?: number;
@@ -50,12 +50,12 @@ export class HostsWorld {
   static async start(lab: Lab): Promise<HostsWorld> {
     await Promise.all(lab.hosts.map((host) => host.must('systemctl', 'enable', '--now', 'etcd-agent')));
     for (const host of lab.hosts) {
-      await listening(host);
+      await waitForAgentPort(host);
       await enrol(lab, host);
     }
     expect(await lab.coordinator(['bootstrap', '--yes'])).toMatchObject({ code: 0 });
     const world = new HostsWorld(lab, new Application(lab, { pauseMs }));
-    await world.whole(healedMsMax);
+    await world.waitUntilHealthy(healedMsMax);
     return world;
   }
 
@@ -70,9 +70,9 @@ export class HostsWorld {
   /** Waits for a leader and returns its host. */
   leader(): Promise<Host> {
     return until('a leader', healedMsMax, async () => {
-      const sights = await this.observe();
-      const found = sights.find(({ id, leader }) => id !== undefined && id === leader);
-      return found === undefined ? { notYet: JSON.stringify(sights) } : { value: found.host };
+      const views = await this.observe();
+      const found = views.find(({ id, leader }) => id !== undefined && id === leader);
+      return found === undefined ? { notYet: JSON.stringify(views) } : { value: found.host };
     });
   }
 
@@ -90,9 +90,9 @@ export class HostsWorld {
   }
 
   /** Waits until every host has a healthy voter that all members list, and no repair is in progress. */
-  async whole(withinMs: number): Promise<void> {
+  async waitUntilHealthy(withinMs: number): Promise<void> {
     await until('a healthy cluster', withinMs, async () => {
-      const why = unwhole(await this.observe()) ?? this.underWay();
+      const why = whyUnhealthy(await this.observe()) ?? this.pendingWork();
       return why === undefined ? { value: undefined } : { notYet: why };
     });
   }
@@ -103,14 +103,14 @@ export class HostsWorld {
    */
   async round(
     fault: () => Promise<void>,
-    { replaced = [], withinMs = healedMsMax }: RoundEnd = {},
+    { replaced = [], withinMs = healedMsMax }: RoundExpectations = {},
   ): Promise<void> {
     const before = await this.everyId();
     const watch = watchLists(this.application, this.hosts);
     const beganMs = performance.now();
     try {
       await fault();
-      const mendedMs = performance.now();
+      const faultEndedMs = performance.now();
       await until('the new members', withinMs, async () => {
         const ids = await this.ids();
         const waited = replaced.filter(({ name }) => ids[name] === undefined || ids[name] === before[name]);
@@ -118,11 +118,11 @@ export class HostsWorld {
           ? { value: ids }
           : { notYet: `${waited.map(({ name }) => name)} not replaced` };
       });
-      await this.whole(withinMs);
-      for (const host of this.hosts) await this.application.writesThrough(host, mendedMs, withinMs);
+      await this.waitUntilHealthy(withinMs);
+      for (const host of this.hosts) await this.application.waitForWrite(host, faultEndedMs, withinMs);
       const { currentTestName = '' } = expect.getState();
-      told(
-        `${currentTestName}: healthy ${seconds(mendedMs)} after the fault ended, ${seconds(beganMs)} after it began`,
+      logProgress(
+        `${currentTestName}: healthy ${seconds(faultEndedMs)} after the fault ended, ${seconds(beganMs)} after it began`,
       );
       expect(await watch.stop(), 'member list violations during the round').toEqual([]);
       const after = await this.everyId();
@@ -130,9 +130,9 @@ export class HostsWorld {
         const isAnother = after[host.name] !== before[host.name];
         expect(isAnother, `${host.name} has a new member ID`).toBe(replaced.includes(host));
       }
-      await this.nothingLost();
+      await this.expectNothingLost();
     } catch (error) {
-      await mend();
+      await healPartitions();
       throw new Error(`${(error as Error).message}\n${await this.events()}`, { cause: error });
     } finally {
       await watch.stop();
@@ -140,7 +140,7 @@ export class HostsWorld {
   }
 
   /** Every acknowledged write is in every member's store, and the stores are equal. */
-  async nothingLost(): Promise<void> {
+  async expectNothingLost(): Promise<void> {
     for (const host of this.hosts) {
       expect(await this.application.missingOn(host), `acknowledged writes that ${host.name} lacks`).toEqual(
         [],
@@ -154,7 +154,12 @@ export class HostsWorld {
   }
 
   /** Waits until the agents of `others` have recorded that the host's member is past the log index `index`. */
-  async remembered(host: Host, memberId: string, index: number, others: readonly Host[]): Promise<void> {
+  async waitUntilRecorded(
+    host: Host,
+    memberId: string,
+    index: number,
+    others: readonly Host[],
+  ): Promise<void> {
     await until(`the peers record the progress of ${host.name}`, 60_000, async () => {
       const known = others.map((other) => positionOn(other, memberId));
       if (known.every((each) => each > index)) return { value: undefined };
@@ -172,13 +177,13 @@ export class HostsWorld {
     return this.application.close();
   }
 
-  private observe(): Promise<Sight[]> {
+  private observe(): Promise<MemberView[]> {
     return Promise.all(
       this.hosts.map(async (host) => {
         try {
           const [status, list] = await Promise.all([
-            this.application.ask('status', host),
-            this.application.ask('members', host),
+            this.application.query('status', host),
+            this.application.query('members', host),
           ]);
           return { host, id: status.header.member_id, leader: status.leader, list: list.members ?? [] };
         } catch (error) {
@@ -188,7 +193,7 @@ export class HostsWorld {
     );
   }
 
-  private underWay(): string | undefined {
+  private pendingWork(): string | undefined {
     const off = this.hosts.find((host) => !host.isRunning);
     if (off !== undefined) return `${off.name} is powered off`;
     const repaired = this.hosts.find((host) => existsSync(host.path(repairFile)));
@@ -209,7 +214,7 @@ function positionOn(host: Host, memberId: string): number {
 }
 
 /** Prints progress and durations. Durations have no limit, because the machine may be busy. */
-export function told(what: string): void {
+export function logProgress(what: string): void {
   process.stderr.write(`hosts: ${what}\n`);
 }
 

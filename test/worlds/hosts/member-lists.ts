@@ -1,11 +1,11 @@
 /** Checks the members' own member lists, both for health and for invariants that must hold under any fault. */
-import type { Answers, Application } from '../../hosts/lab/application.js';
+import type { Application, QueryResults } from '../../hosts/lab/application.js';
 import type { Host } from '../../hosts/lab/host.js';
 
-type List = NonNullable<Answers['members']['members']>;
+type List = NonNullable<QueryResults['members']['members']>;
 
 /** One member's view of the cluster. `silent` is the error if it did not respond. */
-export interface Sight {
+export interface MemberView {
   readonly host: Host;
   readonly id?: string;
   readonly leader?: string | undefined;
@@ -17,12 +17,12 @@ export interface Sight {
 const watchMs = 700;
 
 /** Returns why the cluster is unhealthy, or undefined if every member lists one started voter per host. */
-export function unwhole(sights: readonly Sight[]): string | undefined {
-  for (const { host, id, list, leader, silent } of sights) {
+export function whyUnhealthy(views: readonly MemberView[]): string | undefined {
+  for (const { host, id, list, leader, silent } of views) {
     if (id === undefined || list === undefined) return `${host.name}: ${silent}`;
     if (leader === undefined) return `${host.name} knows no leader`;
     const text = `${host.name} lists ${JSON.stringify(list)}`;
-    if (list.length !== sights.length || list.some(isInFlight)) return text;
+    if (list.length !== views.length || list.some(isInFlight)) return text;
     if (list.find((each) => each.ID === id)?.name !== host.name) return `${host.name} runs as ${id}; ${text}`;
   }
   return undefined;
@@ -35,9 +35,9 @@ export function watchLists(
 ): { stop(): Promise<readonly string[]> } {
   const wrong = new Set<string>();
   let stopped = false;
-  const observation = async (host: Host) => {
+  const poll = async (host: Host) => {
     try {
-      const { members = [] } = await application.ask('members', host);
+      const { members = [] } = await application.query('members', host);
       for (const each of problemsOf(members)) wrong.add(`${host.name}: ${each}`);
     } catch {
       // The member is not responding.
@@ -45,7 +45,7 @@ export function watchLists(
   };
   const watching = (async () => {
     while (!stopped) {
-      await Promise.all(hosts.map(observation));
+      await Promise.all(hosts.map(poll));
       await new Promise((resolve) => setTimeout(resolve, watchMs));
     }
   })();
@@ -59,10 +59,10 @@ export function watchLists(
 }
 
 function problemsOf(list: List): string[] {
-  const flying = list.filter(isInFlight);
+  const inFlight = list.filter(isInFlight);
   const urls = list.flatMap(({ peerURLs }) => peerURLs);
   return [
-    ...(flying.length > 1 ? [`${flying.length} entries in flight: ${JSON.stringify(flying)}`] : []),
+    ...(inFlight.length > 1 ? [`${inFlight.length} entries in flight: ${JSON.stringify(inFlight)}`] : []),
     ...(new Set(urls).size < urls.length ? [`two entries of one node: ${JSON.stringify(list)}`] : []),
   ];
 }

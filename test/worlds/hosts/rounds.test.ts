@@ -1,6 +1,6 @@
 /** Tests only the random selection. test/hosts/rounds.test.ts runs the rounds on booted hosts. */
 import { expect, test } from 'vitest';
-import { drawRounds, strikeKinds } from './rounds.js';
+import { drawRounds, roundFaultKinds } from './rounds.js';
 
 const hosts = ['a', 'b', 'c', 'd', 'e'];
 const seeds = Array.from({ length: 50 }, (_, at) => String(at));
@@ -12,15 +12,17 @@ test('the same seed gives the same rounds, and a shorter run is a prefix of a lo
 
 test('twenty rounds include every kind of fault', () => {
   for (const seed of seeds) {
-    const kinds = drawRounds(seed, 20, hosts).flatMap(({ strikes }) => strikes.map(({ kind }) => kind));
-    expect(strikeKinds.filter((kind) => !kinds.includes(kind))).toEqual([]);
+    const kinds = drawRounds(seed, 20, hosts).flatMap(({ faults: strikes }) =>
+      strikes.map(({ kind }) => kind),
+    );
+    expect(roundFaultKinds.filter((kind) => !kinds.includes(kind))).toEqual([]);
   }
 });
 
 test('each round affects one host or two different ones, so five members keep quorum', () => {
   const rounds = seeds.flatMap((seed) => drawRounds(seed, 20, hosts));
-  const sizes = rounds.map(({ strikes }) => new Set(strikes.map(({ on }) => on)).size);
-  expect(rounds.map(({ strikes }) => strikes.length)).toEqual(sizes);
+  const sizes = rounds.map(({ faults: strikes }) => new Set(strikes.map(({ on }) => on)).size);
+  expect(rounds.map(({ faults: strikes }) => strikes.length)).toEqual(sizes);
   expect([...new Set(sizes)].sort()).toEqual([1, 2]);
 });
 

@@ -5,7 +5,7 @@
 import { SimChance } from '../simulated/chance.js';
 
 /** The host keeps its member after these faults. */
-const mild = [
+const keepingMember = [
   'etcd is killed',
   'etcd is told to end',
   'somebody stops etcd',
@@ -27,21 +27,21 @@ const replacing = [
   'it is reinstalled',
 ] as const;
 /** These faults run alone, because all partitions are healed together and operator commands need reachable hosts. */
-const alone: readonly StrikeKind[] = [
+const alone: readonly RoundFaultKind[] = [
   'it is cut off',
   'it hears and is not heard',
   'an older disk comes back',
   'it is reinstalled',
 ];
 /** These faults can be combined with a partition. A repair must then wait until the partitioned host is back. */
-const besideCut: readonly StrikeKind[] = ['the data is wiped', 'etcd is killed'];
+const withPartition: readonly RoundFaultKind[] = ['the data is wiped', 'etcd is killed'];
 const twoAtOnce = 0.35;
 
-export const strikeKinds = [...mild, ...replacing];
-export type StrikeKind = (typeof strikeKinds)[number];
+export const roundFaultKinds = [...keepingMember, ...replacing];
+export type RoundFaultKind = (typeof roundFaultKinds)[number];
 
-interface Strike<Name> {
-  readonly kind: StrikeKind;
+interface RoundFault<Name> {
+  readonly kind: RoundFaultKind;
   readonly on: Name;
 }
 
@@ -49,28 +49,30 @@ export interface Round<Name> {
   readonly number: number;
   /** The test title. */
   readonly text: string;
-  readonly strikes: readonly Strike<Name>[];
+  readonly faults: readonly RoundFault<Name>[];
 }
 
-export function isReplacing(kind: StrikeKind): boolean {
+export function isReplacing(kind: RoundFaultKind): boolean {
   return (replacing as readonly string[]).includes(kind);
 }
 
 export function drawRounds<Name>(seed: string, count: number, hosts: readonly Name[]): Round<Name>[] {
   const chance = new SimChance(seed);
-  let deck: StrikeKind[] = [];
+  let deck: RoundFaultKind[] = [];
   return Array.from({ length: count }, (_, at) => {
-    if (deck.length === 0) deck = chance.shuffled(strikeKinds);
+    if (deck.length === 0) deck = chance.shuffled(roundFaultKinds);
     const kind = deck.pop()!;
     const [on, other] = chance.shuffled(hosts) as [Name, Name];
-    const beside = alone.includes(kind)
+    const combinable = alone.includes(kind)
       ? kind === 'it is cut off'
-        ? besideCut
+        ? withPartition
         : []
-      : strikeKinds.filter((each) => !alone.includes(each));
+      : roundFaultKinds.filter((each) => !alone.includes(each));
     const second =
-      beside.length > 0 && chance.happens(twoAtOnce) ? [{ kind: chance.pick(beside), on: other }] : [];
-    const strikes = [{ kind, on }, ...second];
-    return { number: at + 1, text: strikes.map((each) => `${each.on}: ${each.kind}`).join('; '), strikes };
+      combinable.length > 0 && chance.happens(twoAtOnce)
+        ? [{ kind: chance.pick(combinable), on: other }]
+        : [];
+    const faults = [{ kind, on }, ...second];
+    return { number: at + 1, text: faults.map((each) => `${each.on}: ${each.kind}`).join('; '), faults };
   });
 }

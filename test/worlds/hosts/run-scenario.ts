@@ -1,16 +1,16 @@
 /** Scenarios of `test/scenarios` on booted hosts, one after the other on one cluster. */
 import type { Host } from '../../hosts/lab/host.js';
-import { cut, mend } from '../../hosts/lab/partition.js';
+import { healPartitions, partitionNetwork } from '../../hosts/lab/partition.js';
 import type { Fault, FaultKind, Scenario, Target } from '../../scenarios/scenario.js';
 import {
   copyDisk,
+  isolateHost,
   killAgent,
   loseAddress,
   powerCut,
   regainAddress,
   reinstall,
   rollBack,
-  silence,
   sleep,
   wipe,
 } from './faults.js';
@@ -19,7 +19,7 @@ import type { HostsWorld } from './hosts-world.js';
 /** After these a node is another member. */
 const replacing: readonly FaultKind[] = ['wipe', 'rollBack', 'reinstall'];
 /** A fault without one of these is made on loopback addresses just as well, and in less time. */
-const ofHosts: readonly FaultKind[] = [
+const hostOnlyFaults: readonly FaultKind[] = [
   'powerCut',
   'rollBack',
   'reinstall',
@@ -30,7 +30,7 @@ const ofHosts: readonly FaultKind[] = [
 /** Of a power cut at ten moments of a repair, all of which are simulated, one at which an agent of this world is in the middle of it. */
 const midRepairMs = [3_500];
 
-const toldElsewhere = [
+const coveredElsewhere = [
   // `test/hosts/healing.test.ts` tells more of it.
   'a power cut of all hosts heals without a person',
   // There is one in which the others have not got the same.
@@ -47,7 +47,7 @@ type Running = {
   readonly silenced: Set<Host>;
   readonly hostsOf: (on: Target) => readonly Host[];
 };
-type Makers = {
+type Injectors = {
   readonly [K in FaultKind]?: (
     host: Host,
     fault: Extract<Fault, { kind: K }>,
@@ -57,7 +57,7 @@ type Makers = {
 };
 
 /** The faults of this world, on one host. Each ends when what it does by itself later is done too. */
-const makers: Makers = {
+const injectors: Injectors = {
   wipe: (host, { etcd }) => wipe(host, etcd),
   powerCut: (host, { forMs }) => powerCut(host, shortened(forMs)),
   loseAddress: (host, { forMs }) => loseAddress(host, shortened(forMs)),
@@ -70,15 +70,15 @@ const makers: Makers = {
   rollBack: (host, _fault, _world, { copies }) => rollBack(host, copies.get(host)!),
   silence: async (host, _fault, world, { silenced }) => {
     silenced.add(host);
-    await silence(host, world);
+    await isolateHost(host, world);
   },
   killAgent: (host, { forMs }) => killAgent(host, forMs),
   partition: async (_host, { from, to, oneWay }, _world, { hostsOf }) => {
     const [here, there] = [from, to].map((side) => side.flatMap(hostsOf).map(({ name }) => name));
-    await cut(here!, there!, { oneWay });
+    await partitionNetwork(here!, there!, { oneWay });
   },
   mendNetwork: async (_host, _fault, _world, { silenced }) => {
-    await mend();
+    await healPartitions();
     silenced.clear();
   },
 };
@@ -89,9 +89,9 @@ export function isRunHere({ name, faults, ends }: Scenario): boolean {
   const cutMs = faults.find(({ fault }) => fault.kind === 'powerCut')?.atMs;
   return (
     ends.kind === 'healed' &&
-    !toldElsewhere.includes(name) &&
-    faults.every(({ fault }) => fault.kind in makers) &&
-    faults.some(({ fault }) => ofHosts.includes(fault.kind)) &&
+    !coveredElsewhere.includes(name) &&
+    faults.every(({ fault }) => fault.kind in injectors) &&
+    faults.some(({ fault }) => hostOnlyFaults.includes(fault.kind)) &&
     !(isRepair && cutMs !== undefined && !midRepairMs.includes(cutMs))
   );
 }
@@ -114,25 +114,25 @@ export async function runScenario(world: HostsWorld, { faults }: Scenario): Prom
   await world.round(
     async () => {
       let startMs = performance.now();
-      const made: Promise<unknown>[] = [];
+      const injections: Promise<unknown>[] = [];
       try {
         for (const { atMs, fault } of faults) {
           await sleep(Math.max(0, startMs + shortened(atMs) - performance.now()));
-          const make = makers[fault.kind] as (
+          const inject = injectors[fault.kind] as (
             host: Host,
             fault: Fault,
             world: HostsWorld,
             running: Running,
           ) => Promise<unknown>;
-          const making = Promise.all(hostsHit(fault).map((host) => make(host, fault, world, running)));
-          made.push(making);
+          const injection = Promise.all(hostsHit(fault).map((host) => inject(host, fault, world, running)));
+          injections.push(injection);
           // What comes after a copy needs it, and its own time.
           const beganMs = performance.now();
-          if (fault.kind === 'copyDisk') await making;
+          if (fault.kind === 'copyDisk') await injection;
           startMs += performance.now() - beganMs;
         }
       } finally {
-        await Promise.all(made);
+        await Promise.all(injections);
       }
     },
     { replaced: hit },

@@ -3,14 +3,14 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { expect } from 'vitest';
 import {
+  defaultEtcdVersion,
   etcdBinaries,
-  expectEnd,
+  etcdctlTimeouts,
+  expectExit,
   type Outcome,
-  patientEtcdctl,
   programs,
   type Running,
   startProgram,
-  usualVersion,
   waitFor,
   workspace,
 } from '../../support/index.js';
@@ -60,7 +60,7 @@ export class KubernetesWorld {
 
   async must(script: string): Promise<Outcome> {
     const outcome = await this.run(script);
-    expectEnd(outcome, 0);
+    expectExit(outcome, 0);
     return outcome;
   }
 
@@ -105,7 +105,7 @@ export class KubernetesWorld {
   }
 
   private spawn(script: string): Running {
-    const { etcd, etcdctl } = etcdBinaries(usualVersion);
+    const { etcd, etcdctl } = etcdBinaries(defaultEtcdVersion);
     const args = [
       '--target',
       String(this.namespace.pid),
@@ -119,7 +119,7 @@ export class KubernetesWorld {
       cwd: this.dir,
       timeoutMs: lifeMsMax,
       env: {
-        ...patientEtcdctl,
+        ...etcdctlTimeouts,
         NODE: process.execPath,
         COORDINATOR: programs.coordinator,
         COORDINATOR_STATE: `${this.dir}/playground/coordinator`,

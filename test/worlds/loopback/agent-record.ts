@@ -59,7 +59,7 @@ export function repairsOf(node: TestNode): readonly PastRepair[] {
 
 /** The absolute paths of this node's quarantined data directories. */
 export function quarantinesOn(node: TestNode): string[] {
-  const beside = readdirSync(node.dir)
+  const siblings = readdirSync(node.dir)
     .filter((name) => name.startsWith('data.quarantine-'))
     .map((name) => join(node.dir, name));
   const inside = existsSync(node.dataDir)
@@ -67,5 +67,5 @@ export function quarantinesOn(node: TestNode): string[] {
         .filter((name) => name.startsWith('.quarantine-'))
         .map((name) => join(node.dataDir, name))
     : [];
-  return [...beside, ...inside];
+  return [...siblings, ...inside];
 }

@@ -4,7 +4,7 @@ import { request } from 'node:https';
 import { connectEtcd, type EtcdAdmin } from '@etcd-agent/etcd';
 import {
   describeOutcome,
-  patientEtcdctl,
+  etcdctlTimeouts,
   type Running,
   runProgram,
   startProgram,
@@ -34,7 +34,7 @@ export async function etcdctl(
 ): Promise<string> {
   const env = {
     ...(await cluster.etcdctlVariables()),
-    ...patientEtcdctl,
+    ...etcdctlTimeouts,
     ETCDCTL_ENDPOINTS: through.clientURL,
   };
   const outcome = await runProgram(cluster.binaries.etcdctl, args, { env, timeoutMs: 90_000 });
@@ -64,7 +64,7 @@ export async function watchKeys(
  * Temporary refusals. etcd rejects membership changes for a few seconds after a member joins. It also rejects a member
  * whose peer URL was added and removed within the same second, because it would get the removed member's ID.
  */
-const refusedForNow = /unhealthy cluster|member not found/;
+const transientErrors = /unhealthy cluster|member not found/;
 
 /** Runs `etcdctl member ...` and retries temporary refusals. */
 export async function changeMembers(
@@ -80,7 +80,7 @@ export async function changeMembers(
         () => true,
         (error: Error) => {
           refusal = error.message;
-          if (!refusedForNow.test(refusal)) throw error;
+          if (!transientErrors.test(refusal)) throw error;
           return false;
         },
       ),
@@ -92,7 +92,7 @@ export async function changeMembers(
 }
 
 /** Runs `ask` on a new connection to one member, then closes the connection. */
-export async function askEtcd<T>(
+export async function withEtcdAdmin<T>(
   cluster: TestCluster,
   node: TestNode,
   ask: (admin: EtcdAdmin) => Promise<T>,
@@ -125,7 +125,7 @@ export async function raiseAlarm(
 }
 
 /** Sets or deletes a key through the v2 API, as flannel does. Returns the HTTP status code. */
-export function askV2(
+export function requestV2(
   cluster: TestCluster,
   { clientURL }: Pick<TestNode, 'clientURL'>,
   method: 'PUT' | 'DELETE',

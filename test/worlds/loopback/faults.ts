@@ -20,18 +20,18 @@ export function hang(node: TestNode): void {
 
 /** Empties the data directory. etcd either keeps running on its open files or is killed immediately afterwards. */
 export async function wipe(node: TestNode, etcd: 'running' | 'killed'): Promise<void> {
-  for (const name of readdirSync(node.dataDir)) takeAway(join(node.dataDir, name));
+  for (const name of readdirSync(node.dataDir)) removeAtomically(join(node.dataDir, name));
   if (etcd === 'killed') await node.killEtcd();
 }
 
 /** Removes the data directory itself, and kills etcd. */
 export async function removeDataDir(node: TestNode): Promise<void> {
-  takeAway(node.dataDir);
+  removeAtomically(node.dataDir);
   await node.killEtcd();
 }
 
 // Rename first, or an etcd that starts during the deletion would see some of the files.
-function takeAway(path: string): void {
+function removeAtomically(path: string): void {
   const trash = `${path}.taken`;
   renameSync(path, trash);
   rmSync(trash, { recursive: true, force: true });
@@ -39,7 +39,7 @@ function takeAway(path: string): void {
 
 /** Flips one byte of a client's key in the middle of the WAL, and kills etcd. */
 export async function corruptWal(node: TestNode): Promise<void> {
-  await underneath(node, () => flipInWal(node.dataDir, 'round-'));
+  await modifyThenKill(node, () => flipInWal(node.dataDir, 'round-'));
 }
 
 /** Flips one byte in the middle occurrence of `text` in the WAL. etcd must not be running. */
@@ -64,7 +64,7 @@ export function shortenRecord(dataDir: string): void {
   const records: number[] = [];
   for (let at = 0; bytes.readUInt32LE(at) !== 0; ) {
     const length = bytes.readUInt32LE(at);
-    if (withoutHighestBit(length) >= recordHeadBytes) records.push(at);
+    if (withoutHighestBit(length) >= recordHeaderBytes) records.push(at);
     const padding = bytes[at + 7]! & 0x80 ? bytes[at + 7]! & 0x07 : 0;
     at += 8 + length + padding;
   }
@@ -77,22 +77,22 @@ export function shortenRecord(dataDir: string): void {
 /**
  * A record's type, checksum and data length. A record cut within these may still parse, and then fails its checksum.
  */
-const recordHeadBytes = 12;
+const recordHeaderBytes = 12;
 
 function withoutHighestBit(length: number): number {
   return length ^ (1 << (31 - Math.clz32(length)));
 }
 
 /** The first pages of the database: the two meta pages and the one after them. */
-const headBytes = 3 * 4_096;
+const dbHeaderBytes = 3 * 4_096;
 
 /** Truncates the database file after its first pages, and kills etcd. */
 export async function truncateDb(node: TestNode): Promise<void> {
-  await underneath(node, () => truncateSync(join(node.dataDir, 'member', 'snap', 'db'), headBytes));
+  await modifyThenKill(node, () => truncateSync(join(node.dataDir, 'member', 'snap', 'db'), dbHeaderBytes));
 }
 
 // If etcd were killed first, the agent would restart it while its files are being changed.
-async function underneath(node: TestNode, change: () => void): Promise<void> {
+async function modifyThenKill(node: TestNode, change: () => void): Promise<void> {
   hang(node);
   change();
   await node.killEtcd();
@@ -112,7 +112,7 @@ function overwrite(path: string, at: number, bytes: Buffer): void {
 
 /** Simulates a power failure by killing the agent and etcd. */
 export async function powerOff(node: TestNode): Promise<void> {
-  await node.endAgent();
+  await node.terminateAgent();
   await Promise.all(node.etcdPids().map(killAndWait));
 }
 

@@ -22,7 +22,7 @@ import { StreamClient } from './stream-client.js';
 import { Writer, type Written } from './writer.js';
 
 /** Short delays keep the tests fast. `hold: 0s` allows repeated repairs of one node. */
-const impatient: Readonly<Record<string, string>> = {
+const fastHealing: Readonly<Record<string, string>> = {
   watch: '500ms',
   evidence: '500ms',
   hang: '3s',
@@ -35,8 +35,8 @@ const impatient: Readonly<Record<string, string>> = {
 };
 
 /** Polling intervals for the member lists and for cluster health. Each poll takes CPU from the cluster. */
-const watchMs = 200;
-const wholeMs = 250;
+const memberPollMs = 200;
+const healthPollMs = 250;
 /** A command that queries an unreachable agent takes several seconds. */
 const explainedMsMax = 60_000;
 
@@ -48,10 +48,10 @@ export interface WorldOptions {
   /** Modifies the nodes and the topology before the cluster is initialized. */
   readonly arrange?: (cluster: TestCluster) => void;
   /** The number of nodes to bootstrap. The remaining nodes have no agent yet. */
-  readonly begin?: number;
+  readonly initialNodes?: number;
 }
 
-export interface RoundEnd {
+export interface RoundOptions {
   /**
    * Nodes whose repair the round waits for. Without any, it waits only for a healthy cluster, which returns immediately
    * if the fault has had no visible effect yet.
@@ -79,14 +79,14 @@ export class HealingWorld {
 
   static async start(options: WorldOptions = {}): Promise<HealingWorld> {
     const { version, nodes, healing } = options;
-    const policy = Object.entries({ ...impatient, ...healing }).map(([key, value]) => `${key}: ${value}`);
+    const policy = Object.entries({ ...fastHealing, ...healing }).map(([key, value]) => `${key}: ${value}`);
     const cluster = await testCluster({
       ...(version === undefined ? {} : { version }),
       ...(nodes === undefined ? {} : { nodes }),
       healing: `{ ${policy.join(', ')} }`,
     });
     options.arrange?.(cluster);
-    await cluster.prepare(options.begin);
+    await cluster.prepare(options.initialNodes);
     const outcome = await cluster.bootstrap();
     expect(outcome.code, describeOutcome(outcome)).toBe(0);
     const credentials = await etcdCredentials(cluster);
@@ -107,7 +107,7 @@ export class HealingWorld {
 
   /** The member's own status, or undefined if it does not respond. */
   async status(node: TestNode): Promise<MemberStatus | undefined> {
-    return orSilent(this.admin(node).status());
+    return ignoreEtcdError(this.admin(node).status());
   }
 
   /** Waits for a leader and returns its node. */
@@ -124,11 +124,11 @@ export class HealingWorld {
   /** Transfers leadership to this node, unless it is already the leader. */
   async makeLeader(node: TestNode): Promise<void> {
     const id = await this.memberId(node);
-    await this.orTold(
+    await this.withEventsOnFailure(
       waitFor(`${node.name} to become the leader`, async () => {
         const leader = await this.leader();
         if (leader === node) return true;
-        await orSilent(this.admin(leader).moveLeader(id as never));
+        await ignoreEtcdError(this.admin(leader).moveLeader(id as never));
         return false;
       }),
     );
@@ -146,7 +146,7 @@ export class HealingWorld {
   /** A linearizable member list from the first of these nodes that returns one. */
   async list(nodes = this.nodes): Promise<readonly Member[] | undefined> {
     for (const node of nodes) {
-      const listed = await orSilent(this.admin(node).memberList({ linearizable: true }));
+      const listed = await ignoreEtcdError(this.admin(node).memberList({ linearizable: true }));
       if (listed !== undefined) return listed;
     }
     return undefined;
@@ -156,17 +156,17 @@ export class HealingWorld {
    * Returns undefined if every node is exactly one started, healthy voter with no repair in progress. Otherwise returns
    * the reason.
    */
-  async unwhole(nodes = this.nodes): Promise<string | undefined> {
-    const sights = await Promise.all(
+  async whyUnhealthy(nodes = this.nodes): Promise<string | undefined> {
+    const observations = await Promise.all(
       nodes.map(async (node) => ({
         node,
         status: await this.status(node),
         list: await this.list([node]),
       })),
     );
-    for (const { node, status, list } of sights) {
+    for (const { node, status, list } of observations) {
       if (status === undefined || list === undefined)
-        return `${node.name} serves no linearizable list: ${await this.whyNot(node)}`;
+        return `${node.name} serves no linearizable list: ${await this.describeFailure(node)}`;
       const text = list.map(({ id, role, started }) => `${id} ${role} ${started}`).join(', ');
       if (list.length !== nodes.length) return `${node.name} lists ${list.length} members: ${text}`;
       if (list.some(({ role, started }) => role !== 'voter' || !started)) return `not all voters: ${text}`;
@@ -187,36 +187,36 @@ export class HealingWorld {
     return undefined;
   }
 
-  private async whyNot(node: TestNode): Promise<string> {
+  private async describeFailure(node: TestNode): Promise<string> {
     const failure = await this.admin(node)
       .memberList({ linearizable: true })
       .then(
         () => 'a retry succeeded',
         (error: Error) => error.message,
       );
-    return `${failure}; etcd ${node.etcdPids().join()}, agent ${node.agentRuns ? 'running' : 'not running'}`;
+    return `${failure}; etcd ${node.etcdPids().join()}, agent ${node.agentIsRunning ? 'running' : 'not running'}`;
   }
 
   /** On timeout, reports the last reason why the cluster was unhealthy. */
-  async whole(timeoutMs: number, nodes = this.nodes): Promise<void> {
+  async waitUntilHealthy(timeoutMs: number, nodes = this.nodes): Promise<void> {
     let why: string | undefined = 'not checked yet';
     try {
       await waitFor(
         'a healthy cluster',
         async () => {
-          why = await this.unwhole(nodes);
+          why = await this.whyUnhealthy(nodes);
           return why === undefined;
         },
         timeoutMs,
-        wholeMs,
+        healthPollMs,
       );
     } catch (error) {
-      throw new Error(`${(error as Error).message}: ${why}\n${this.told()}`);
+      throw new Error(`${(error as Error).message}: ${why}\n${this.recentEvents()}`);
     }
   }
 
   /** Waits until `explain` prints `what`. Events are unsuitable: the agent does not repeat one from the last minute. */
-  async explains(node: TestNode, what: string): Promise<void> {
+  async waitForExplanation(node: TestNode, what: string): Promise<void> {
     let last = '';
     const says = waitFor(
       `${node.name} to explain that ${what}`,
@@ -226,7 +226,7 @@ export class HealingWorld {
       },
       explainedMsMax,
     );
-    await this.orTold(
+    await this.withEventsOnFailure(
       says.catch((error: Error) => {
         throw new Error(`${error.message}; last: ${last}`);
       }),
@@ -234,16 +234,16 @@ export class HealingWorld {
   }
 
   /** The latest events of every agent, for failure messages. */
-  told(): string {
+  recentEvents(): string {
     return this.nodes.map((node) => `--- ${node.name}\n${eventLines(node).slice(-25).join('\n')}`).join('\n');
   }
 
   /** Appends the agents' latest events to the error if `awaited` rejects. */
-  async orTold<T>(awaited: Promise<T>): Promise<T> {
+  async withEventsOnFailure<T>(awaited: Promise<T>): Promise<T> {
     try {
       return await awaited;
     } catch (error) {
-      throw new Error(`${(error as Error).message}\n${this.told()}`);
+      throw new Error(`${(error as Error).message}\n${this.recentEvents()}`);
     }
   }
 
@@ -252,8 +252,8 @@ export class HealingWorld {
    * may be unstarted or a learner, and no node may have two member entries. Afterwards, every acknowledged write is
    * read back from the cluster and from each member's local store.
    */
-  async round(fault: (writer: Writer) => Promise<void>, ends: RoundEnd = {}): Promise<Round> {
-    const { repaired = [], withinMs = 60_000, of = this.nodes } = ends;
+  async round(fault: (writer: Writer) => Promise<void>, roundOptions: RoundOptions = {}): Promise<Round> {
+    const { repaired = [], withinMs = 60_000, of = this.nodes } = roundOptions;
     this.rounds += 1;
     const writer = await Writer.start(this.cluster, `round-${this.rounds}/`);
     await writer.waitForWrites(this.nodes.length + 1);
@@ -263,7 +263,7 @@ export class HealingWorld {
     try {
       await fault(writer);
       for (const node of repaired)
-        await this.orTold(
+        await this.withEventsOnFailure(
           waitFor(
             `the repair of ${node.name} to finish`,
             () => repairsOf(node).length > repairs.get(node)!,
@@ -271,11 +271,11 @@ export class HealingWorld {
             100,
           ),
         );
-      await this.whole(withinMs, of);
+      await this.waitUntilHealthy(withinMs, of);
       await writer.waitForWrites(2 * this.nodes.length + 1);
       const written = await writer.stop();
       expect(watch.stop(), 'member list violations during the round').toEqual([]);
-      await this.expectKept(written, of);
+      await this.expectWritesKept(written, of);
       const events = Object.fromEntries(
         this.nodes.map((node) => [node.name, eventLines(node, marks.get(node))]),
       );
@@ -290,15 +290,20 @@ export class HealingWorld {
    * A round in which a quorum stays in service, no member rejects the client, no lease expires and a watch misses no write.
    * Elections are allowed.
    */
-  async roundWithoutOutage(change: (writer: Writer) => Promise<void>, ends: RoundEnd = {}): Promise<Round> {
+  async roundWithoutOutage(
+    change: (writer: Writer) => Promise<void>,
+    roundOptions: RoundOptions = {},
+  ): Promise<Round> {
     let streams: StreamClient | undefined;
     try {
       const round = await this.round(async (writer) => {
         streams = await StreamClient.start(this.cluster, writer);
         await this.expectQuorumDuring(() => change(writer));
-      }, ends);
+      }, roundOptions);
       expectNoRejections(round.written);
-      expect((await streams!.stop()).problems, `clients noticed the change\n${this.told()}`).toEqual([]);
+      expect((await streams!.stop()).problems, `clients noticed the change\n${this.recentEvents()}`).toEqual(
+        [],
+      );
       return round;
     } finally {
       await streams?.close();
@@ -307,14 +312,16 @@ export class HealingWorld {
 
   async expectQuorumDuring(change: () => Promise<void>): Promise<void> {
     const losses = await quorumLossesDuring(change, this.nodes, async (nodes) => {
-      const lists = nodes.map((node) => orSilent(this.admin(node).memberList({ linearizable: false })));
+      const lists = nodes.map((node) =>
+        ignoreEtcdError(this.admin(node).memberList({ linearizable: false })),
+      );
       return (await Promise.all(lists)).filter((list) => list !== undefined);
     });
-    expect(losses, `the quorum was lost\n${this.told()}`).toEqual([]);
+    expect(losses, `the quorum was lost\n${this.recentEvents()}`).toEqual([]);
   }
 
   /** Asserts that every acknowledged write is present, both by linearizable reads and in each member's local store. */
-  async expectKept({ acknowledged }: Written, nodes = this.nodes): Promise<void> {
+  async expectWritesKept({ acknowledged }: Written, nodes = this.nodes): Promise<void> {
     const prefix = acknowledged[0]?.split('/')[0];
     expect(prefix, 'at least one acknowledged write').toBeDefined();
     const args = ['get', `${prefix}/`, '--prefix', '--keys-only'];
@@ -322,8 +329,8 @@ export class HealingWorld {
       // The linearizable read comes first, because it makes the member apply all acknowledged writes.
       for (const consistency of ['l', 's']) {
         const listed = await etcdctl(this.cluster, node, [...args, `--consistency=${consistency}`]);
-        const there = new Set(listed.split('\n'));
-        const lost = acknowledged.filter((key) => !there.has(key));
+        const present = new Set(listed.split('\n'));
+        const lost = acknowledged.filter((key) => !present.has(key));
         expect(lost, `acknowledged writes missing on ${node.name} (${consistency})`).toEqual([]);
       }
     }
@@ -332,9 +339,9 @@ export class HealingWorld {
   /** Asserts that the node's last repair replaced `oldId` under `rule`, and that its quarantined data still exists. */
   expectRepaired(node: TestNode, rule: string | RegExp, oldId: string): void {
     const last = repairsOf(node).at(-1);
-    const told = `repairs of ${node.name}: ${JSON.stringify(repairsOf(node))}\n${this.told()}`;
-    expect(last?.oldMemberId, told).toBe(oldId);
-    expect(last?.rule, told).toMatch(rule);
+    const recentEvents = `repairs of ${node.name}: ${JSON.stringify(repairsOf(node))}\n${this.recentEvents()}`;
+    expect(last?.oldMemberId, recentEvents).toBe(oldId);
+    expect(last?.rule, recentEvents).toMatch(rule);
     for (const path of last!.quarantines) expect(existsSync(path), path).toBe(true);
     expect(quarantinesOn(node)).toEqual(expect.arrayContaining([...last!.quarantines]));
   }
@@ -357,10 +364,10 @@ function watchMembers(world: HealingWorld): { stop(): readonly string[] } {
   const observe = async () => {
     while (!stopped) {
       for (const node of world.nodes) {
-        const list = await orSilent(world.admin(node).memberList({ linearizable: false }));
+        const list = await ignoreEtcdError(world.admin(node).memberList({ linearizable: false }));
         for (const each of list === undefined ? [] : problemsOf(list)) wrong.add(`${node.name}: ${each}`);
       }
-      await sleep(watchMs);
+      await sleep(memberPollMs);
     }
   };
   void observe();
@@ -373,15 +380,15 @@ function watchMembers(world: HealingWorld): { stop(): readonly string[] } {
 }
 
 function problemsOf(list: readonly Member[]): string[] {
-  const flying = list.filter(({ started, role }) => !started || role === 'learner');
+  const inFlight = list.filter(({ started, role }) => !started || role === 'learner');
   const urls = list.flatMap(({ peerURLs }) => peerURLs);
   return [
-    ...(flying.length > 1 ? [`${flying.length} entries in flight: ${JSON.stringify(flying)}`] : []),
+    ...(inFlight.length > 1 ? [`${inFlight.length} entries in flight: ${JSON.stringify(inFlight)}`] : []),
     ...(new Set(urls).size < urls.length ? [`two member entries for one node: ${JSON.stringify(list)}`] : []),
   ];
 }
 
-async function orSilent<T>(asked: Promise<T>): Promise<T | undefined> {
+async function ignoreEtcdError<T>(asked: Promise<T>): Promise<T | undefined> {
   try {
     return await asked;
   } catch (error) {

@@ -35,7 +35,7 @@ export class Partitions {
     this.cut(others, nodes);
   }
 
-  mend(): void {
+  healAll(): void {
     this.cuts.clear();
     this.refresh();
   }
@@ -58,33 +58,33 @@ export class Partitions {
       const wrapper = join(node.dir, 'etcd-elsewhere');
       writeFileSync(wrapper, wrapperText(node.etcd, client, peer), { mode: 0o755 });
       node.configure({ listen: `${node.address}:${agent}`, etcdBinary: wrapper });
-      const ends = [
+      const portPairs = [
         [node.ports.agent, agent],
         [node.ports.client, client],
         [node.ports.peer, peer],
       ] as const;
-      for (const [listenPort, targetPort] of ends)
+      for (const [listenPort, targetPort] of portPairs)
         proxies.push(
           TcpProxy.start({
             listenPort,
             targetPort,
             to: node.name,
-            whoDialled: (port) => this.whoDialled(port, listenPort),
+            findSourceNode: (port) => this.findSourceNode(port, listenPort),
             mayPass: (sender, receiver) => !this.cuts.has(`${sender} ${receiver}`),
           }),
         );
     }
     this.proxies = await Promise.all(proxies);
     await Promise.all(nodes.map((node) => node.startAgent()));
-    await this.world.whole(60_000);
+    await this.world.waitUntilHealthy(60_000);
   }
 
   /** Returns the node whose agent or etcd owns the socket. Any other connection comes from the test itself. */
-  private async whoDialled(port: number, listenPort: number): Promise<string> {
+  private async findSourceNode(port: number, listenPort: number): Promise<string> {
     for (let tries = 0; tries < 3; tries += 1) {
       const inode = inodeOf(port, listenPort);
       for (const node of inode === undefined ? [] : this.world.nodes) {
-        const pids = [...(node.agentRuns ? [node.agentPid] : []), node.etcdPid() ?? []].flat();
+        const pids = [...(node.agentIsRunning ? [node.agentPid] : []), node.etcdPid() ?? []].flat();
         if (pids.some((pid) => hasSocket(pid, inode!))) return node.name;
       }
       // The agent may not have recorded a newly started etcd yet.

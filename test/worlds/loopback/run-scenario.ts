@@ -11,7 +11,7 @@ import type { HealingWorld } from './healing-world.js';
  */
 const faultsMsMax = 4_500;
 /** Faults after which the node has a new member ID. */
-const replacing: readonly FaultKind[] = [
+const replacingFaults: readonly FaultKind[] = [
   'wipe',
   'corruptWal',
   'truncateBolt',
@@ -19,7 +19,7 @@ const replacing: readonly FaultKind[] = [
   'replaceMember',
 ];
 
-type Makers = {
+type Injectors = {
   readonly [K in FaultKind]?: (
     node: TestNode,
     fault: Extract<Fault, { kind: K }>,
@@ -28,7 +28,7 @@ type Makers = {
 };
 
 /** Injects each supported fault into one node. A temporary fault resolves only when it is over. */
-const makers: Makers = {
+const injectors: Injectors = {
   kill: (node) => node.killEtcd(),
   wipe: (node, { etcd }) => wipe(node, etcd),
   corruptWal: (node) => corruptWal(node),
@@ -45,17 +45,17 @@ const makers: Makers = {
     await changeMembers(cluster, node, 'add', 'nobody', `--peer-urls=https://127.0.0.1:${port}`);
   },
   killAgent: async (node, { forMs }) => {
-    await node.endAgent();
+    await node.terminateAgent();
     await sleep(forMs);
     await node.startAgent();
   },
 };
 
 /** Whether this world supports the scenario's faults and can observe its outcome within a test's time limit. */
-export function isRunHere({ nodes, faults, ends }: Scenario): boolean {
-  const isMade = ({ atMs, fault }: Scenario['faults'][number]) =>
-    fault.kind in makers && atMs + ('forMs' in fault ? fault.forMs : 0) <= faultsMsMax;
-  return nodes === 3 && ends.kind === 'healed' && faults.every(isMade);
+export function runsOnLoopback({ nodes, faults, ends }: Scenario): boolean {
+  const isSupported = ({ atMs, fault }: Scenario['faults'][number]) =>
+    fault.kind in injectors && atMs + ('forMs' in fault ? fault.forMs : 0) <= faultsMsMax;
+  return nodes === 3 && ends.kind === 'healed' && faults.every(isSupported);
 }
 
 /**
@@ -75,7 +75,7 @@ export async function runScenario(world: HealingWorld, { faults, ends }: Scenari
     return on in roles ? roles[on as keyof typeof roles] : world.nodes.filter(({ name }) => name === on);
   };
   const replaced = new Set(
-    faults.flatMap(({ fault }) => (replacing.includes(fault.kind) ? nodesOf(fault) : [])),
+    faults.flatMap(({ fault }) => (replacingFaults.includes(fault.kind) ? nodesOf(fault) : [])),
   );
   const ids = () => Promise.all(world.nodes.map((node) => world.memberId(node)));
   const before = await ids();
@@ -85,8 +85,12 @@ export async function runScenario(world: HealingWorld, { faults, ends }: Scenari
       await Promise.all(
         faults.map(async ({ atMs, fault }) => {
           await sleep(Math.max(0, startMs + atMs - performance.now()));
-          const make = makers[fault.kind] as (node: TestNode, fault: Fault, world: HealingWorld) => unknown;
-          await Promise.all(nodesOf(fault).map((node) => make(node, fault, world)));
+          const inject = injectors[fault.kind] as (
+            node: TestNode,
+            fault: Fault,
+            world: HealingWorld,
+          ) => unknown;
+          await Promise.all(nodesOf(fault).map((node) => inject(node, fault, world)));
         }),
       );
     },

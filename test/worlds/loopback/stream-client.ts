@@ -63,7 +63,7 @@ interface Lease {
 }
 
 const pollMs = 250;
-const patienceMs = 60_000;
+const waitMsMax = 60_000;
 const streamMsMax = 3_600_000;
 const leaseNotFound = 'requested lease not found';
 
@@ -144,7 +144,7 @@ export class StreamClient {
     try {
       const expected = this.writer.acknowledged.slice(this.firstWrite);
       const isComplete = () => this.isCompacted || missing(expected, this.events()).length === 0;
-      await waitFor('the watch', isComplete, patienceMs).catch(() => undefined);
+      await waitFor('the watch', isComplete, waitMsMax).catch(() => undefined);
       const expired: Lease[] = [];
       for (const lease of this.leases) {
         const { code } = await this.request(['lease', 'keep-alive', '--once', lease.id]);
@@ -202,10 +202,10 @@ export class StreamClient {
       const [, id, ttl] = /lease (\w+) granted with TTL\((\d+)s\)/.exec(stdout)!;
       const lease = { id: id!, ttlMs: Number(ttl) * 1_000, isRenewed: false, isLost: false };
       this.loops.push(this.keepAlive(lease));
-      await waitFor('the first renewal', () => lease.isRenewed || lease.isLost, patienceMs);
+      await waitFor('the first renewal', () => lease.isRenewed || lease.isLost, waitMsMax);
       return !lease.isLost && lease;
     };
-    this.leases.push(await waitFor('a lease', renewedOnce, patienceMs));
+    this.leases.push(await waitFor('a lease', renewedOnce, waitMsMax));
   }
 
   /** etcdctl also exits if its member has no leader. An application then renews the same lease again. */
@@ -266,7 +266,7 @@ export class StreamClient {
       last = outcome.stderr;
       return (outcome.code === 0 || last.includes(leaseNotFound)) && outcome;
     };
-    return waitFor(`etcdctl ${args.join(' ')}`, attempt, patienceMs, pollMs).catch((error: Error) => {
+    return waitFor(`etcdctl ${args.join(' ')}`, attempt, waitMsMax, pollMs).catch((error: Error) => {
       throw new Error(`${error.message}\n${last}`);
     });
   }

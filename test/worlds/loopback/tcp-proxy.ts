@@ -15,7 +15,7 @@ export interface ProxyOptions {
   readonly targetPort: number;
   readonly to: string;
   /** Identifies the party that opened a connection from this source port. */
-  readonly whoDialled: (port: number) => Promise<string>;
+  readonly findSourceNode: (port: number) => Promise<string>;
   readonly mayPass: (sender: string, receiver: string) => boolean;
 }
 
@@ -48,7 +48,7 @@ export class TcpProxy {
   private async accept(dialler: Socket, options: ProxyOptions): Promise<void> {
     dialler.on('error', () => {});
     const port = dialler.remotePort;
-    const from = port === undefined ? 'outside' : await options.whoDialled(port);
+    const from = port === undefined ? 'outside' : await options.findSourceNode(port);
     const link = new Link({ from, to: options.to }, dialler, options);
     this.links.add(link);
     dialler.once('close', () => {

@@ -12,7 +12,7 @@ const writeMsMax = 1_000;
 /** The pause between writes. A few hundred keys per test are enough to detect a loss, and are quick to read back. */
 const pauseMs = 120;
 /** How long a member is skipped after a failed write. */
-const passOverMs = 300;
+const skipMs = 300;
 
 type Target = Pick<TestNode, 'clientURL'> & Partial<Pick<TestNode, 'etcdPid'>>;
 
@@ -32,7 +32,7 @@ export class Writer {
   private readonly acknowledgedAtMs: number[] = [];
   private unknown = 0;
   private readonly refusals: Record<string, number> = {};
-  private readonly passedOver = new Map<string, number>();
+  private readonly skippedUntil = new Map<string, number>();
   private stopping = false;
   private running: Promise<void> = Promise.resolve();
 
@@ -52,8 +52,8 @@ export class Writer {
     nodes: readonly Target[] = cluster.nodes,
     credentials?: EtcdCredentials,
   ): Promise<Writer> {
-    const shown = credentials ?? (await etcdCredentials(cluster));
-    const connect = (endpoint: string) => connectEtcd({ endpoint, ...shown, deadlineMs: writeMsMax });
+    const tlsFiles = credentials ?? (await etcdCredentials(cluster));
+    const connect = (endpoint: string) => connectEtcd({ endpoint, ...tlsFiles, deadlineMs: writeMsMax });
     const writer = new Writer(
       prefix,
       nodes,
@@ -99,7 +99,7 @@ export class Writer {
         this.unknown += 1;
         const kind = kindOf(error, this.nodes[this.members.indexOf(member)]!);
         this.refusals[kind] = (this.refusals[kind] ?? 0) + 1;
-        this.passedOver.set(member.endpoint, performance.now() + passOverMs);
+        this.skippedUntil.set(member.endpoint, performance.now() + skipMs);
       }
       await sleep(pauseMs);
     }
@@ -107,7 +107,7 @@ export class Writer {
 
   private next(turn: number): EtcdAdmin | undefined {
     const now = performance.now();
-    const usable = this.members.filter(({ endpoint }) => (this.passedOver.get(endpoint) ?? 0) <= now);
+    const usable = this.members.filter(({ endpoint }) => (this.skippedUntil.get(endpoint) ?? 0) <= now);
     return usable[turn % Math.max(1, usable.length)];
   }
 }

@@ -12,7 +12,7 @@ import {
   type TestNode,
   waitFor,
 } from '../../support/index.js';
-import { askEtcd } from '../loopback/etcd-access.js';
+import { withEtcdAdmin } from '../loopback/etcd-access.js';
 import { hang, powerOff } from '../loopback/faults.js';
 import { privateNames } from './private-names.js';
 import type { ConditionName, MissingPartName } from './tables.js';
@@ -89,7 +89,7 @@ export const realConditions: Readonly<Record<ConditionName, (scene: Scene) => Re
 
 export const realMissingParts: Readonly<Record<MissingPartName, (scene: Scene) => RealFault>> = {
   'agent-stopped': ({ on: [node] }) => ({
-    inject: () => node!.endAgent('SIGTERM'),
+    inject: () => node!.terminateAgent('SIGTERM'),
     repair: async () => void (await node!.startAgent()),
   }),
   'agent-frozen': ({ on: [node] }) => ({
@@ -97,16 +97,16 @@ export const realMissingParts: Readonly<Record<MissingPartName, (scene: Scene) =
     repair: () => node!.resumeAgent(),
   }),
   'etcd-down': ({ on: [node], defer }) => {
-    const squatter = createServer((socket) => socket.destroy());
-    defer(() => squatter.close());
+    const portBlocker = createServer((socket) => socket.destroy());
+    defer(() => portBlocker.close());
     return {
       async inject() {
         node!.pauseAgent();
         await Promise.all(node!.etcdPids().map(killAndWait));
-        await once(squatter.listen(node!.ports.peer, node!.address), 'listening');
+        await once(portBlocker.listen(node!.ports.peer, node!.address), 'listening');
         node!.resumeAgent();
       },
-      repair: () => void squatter.close(),
+      repair: () => void portBlocker.close(),
     };
   },
   'host-dead': ({ on: [node] }) => ({
@@ -183,7 +183,7 @@ async function killAt(cluster: TestCluster, args: readonly string[], progress: R
 /** Writes 1 MB to the same key. Returns the error if etcd does not acknowledge the write. */
 async function overwrite(cluster: TestCluster, through: TestNode): Promise<EtcdError | undefined> {
   try {
-    await askEtcd(cluster, through, (admin) => admin.put('large', 'x'.repeat(1_000_000)));
+    await withEtcdAdmin(cluster, through, (admin) => admin.put('large', 'x'.repeat(1_000_000)));
     return undefined;
   } catch (error) {
     if (error instanceof EtcdError) return error;

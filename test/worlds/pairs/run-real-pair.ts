@@ -38,7 +38,7 @@ export async function runRealPair(
   } catch (error) {
     const events = cluster.nodes.map(
       (node) =>
-        `--- ${node.name}\n${eventLines(node).slice(-8).join('\n')}${node.agentRuns ? '' : `\n${node.agentLog().slice(-1_500)}`}`,
+        `--- ${node.name}\n${eventLines(node).slice(-8).join('\n')}${node.agentIsRunning ? '' : `\n${node.agentLog().slice(-1_500)}`}`,
     );
     const again = `replay: npm run test:pairs -- ${pair.name} --etcd ${version}`;
     const lines = [`${pair.name}: ${(error as Error).message}`, ...(onLine ? [] : history), ...events, again];

@@ -10,13 +10,13 @@ import type { SimCluster } from './sim-cluster.js';
  * After a position has been visible to an agent for this many seconds, the agent has persisted it and reports it to its
  * peers, whatever happens to the agent.
  */
-const settledLooks = 30;
+const settledPolls = 30;
 /** An agent that was reachable for this long counts as having responded. */
 const heardMsMin = 10_000;
 /** An agent may act on a response of this age, even if the sender has since exited. */
 const answerMsMax = 6_000;
 
-interface Asked {
+interface Reachability {
   /** Since when enough other agents have been reachable. */
   readonly sinceMs: number | undefined;
   /** Like `sinceMs`, but ignores gaps too short for the agent to notice. */
@@ -28,19 +28,19 @@ interface Asked {
 }
 
 /** The number of responses required: one, or enough to intersect every quorum that could include the asking node. */
-type Enough = 'one' | 'anyQuorum';
+type ResponseThreshold = 'one' | 'anyQuorum';
 
 export class AgentKnowledge {
   /** Log positions, keyed by agent and member. */
-  readonly #seen = new Map<string, { settled: number; pending: number; looks: number }>();
+  readonly #seen = new Map<string, { settled: number; pending: number; polls: number }>();
   readonly #rollBacks = new Map<string, number>();
   /** Keyed by response threshold and host. */
-  readonly #asked = new Map<string, Asked>();
+  readonly #asked = new Map<string, Reachability>();
 
   constructor(private readonly cluster: SimCluster) {}
 
   /** Finds a reachable peer agent that has observed the member beyond `index`, and returns the index it observed. */
-  knower(
+  findWitness(
     node: string,
     id: MemberId,
     index: number,
@@ -55,7 +55,7 @@ export class AgentKnowledge {
    * at least one response. Returns undefined if it may have received enough.
    */
   unheardMs(node: string): { readonly forMs: number; readonly oneForMs: number } | undefined {
-    this.seeWhoAnswers();
+    this.observeReachability();
     const { nowMs } = this.cluster.clock;
     const [one, quorum] = (['one', 'anyQuorum'] as const).map((each) => this.#asked.get(`${each} ${node}`)!);
     if (nowMs - quorum!.answeredMs <= answerMsMax) return undefined;
@@ -64,7 +64,7 @@ export class AgentKnowledge {
   }
 
   /** Called every second. */
-  seePositions(): void {
+  observePositions(): void {
     const { cluster } = this;
     for (const node of cluster.nodes) this.#forgetWithItsDisk(node);
     for (const { node, memberId, disk, ready, defragmenting } of cluster.etcd.running()) {
@@ -75,15 +75,15 @@ export class AgentKnowledge {
       for (const peer of this.#answering(node)) {
         const key = `${peer} ${memberId}`;
         const seen = this.#seen.get(key);
-        if (seen === undefined) this.#seen.set(key, { settled: 0, pending: index, looks: 0 });
-        else if (seen.looks < settledLooks) seen.looks += 1;
-        else this.#seen.set(key, { settled: seen.pending, pending: index, looks: 0 });
+        if (seen === undefined) this.#seen.set(key, { settled: 0, pending: index, polls: 0 });
+        else if (seen.polls < settledPolls) seen.polls += 1;
+        else this.#seen.set(key, { settled: seen.pending, pending: index, polls: 0 });
       }
     }
   }
 
   /** Called every second and before each fault. */
-  seeWhoAnswers(): void {
+  observeReachability(): void {
     const { nodes } = this.cluster;
     for (const node of nodes) {
       const answering = this.#answering(node).length;
@@ -92,7 +92,7 @@ export class AgentKnowledge {
     }
   }
 
-  #seeAnswers(node: string, enough: Enough, answers: boolean): void {
+  #seeAnswers(node: string, enough: ResponseThreshold, answers: boolean): void {
     const { nowMs } = this.cluster.clock;
     const key = `${enough} ${node}`;
     const nothing = {

@@ -10,7 +10,7 @@ export class SimChance {
   #counter = 1;
 
   constructor(private readonly seed: string) {
-    const next = mixed(seed);
+    const next = seedMixer(seed);
     this.#a = next();
     this.#b = next();
     this.#c = next();
@@ -75,7 +75,7 @@ export class SimChance {
 }
 
 /** Returns a generator of seed values that depend on every character of `text`. */
-function mixed(text: string): () => number {
+function seedMixer(text: string): () => number {
   let state = 0x9e3779b9;
   for (let at = 0; at < text.length; at++) {
     state = Math.imul(state ^ text.charCodeAt(at), 0xcc9e2d51);

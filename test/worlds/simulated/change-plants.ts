@@ -2,7 +2,7 @@
  * Planted bugs in changing a running cluster. Each replaces one part of the healing logic or of the coordinator's
  * engine. Seeds in which an operator changes the cluster detect them.
  */
-import { lying } from './plants.js';
+import { withFalseObservation } from './plants.js';
 import type { ClusterOptions } from './sim-cluster.js';
 
 export type Planted = Pick<ClusterOptions, 'parts' | 'engine'>;
@@ -10,12 +10,12 @@ export type Planted = Pick<ClusterOptions, 'parts' | 'engine'>;
 export const changePlants: Readonly<Record<string, Planted>> = {
   /** Versions: assumes that all members support the features of the local etcd. */
   learnersForOldMembers: {
-    parts: lying((observed) => ({ ...observed, me: { ...observed.me, learners: true } })),
+    parts: withFalseObservation((observed) => ({ ...observed, me: { ...observed.me, learners: true } })),
   },
 
   /** Addresses: treats a member that is not at its listed address as down. */
   formerPlaceForgotten: {
-    parts: lying((observed) => {
+    parts: withFalseObservation((observed) => {
       const { cluster } = observed;
       if (cluster.kind === 'unknown') return observed;
       const hosts = (urls: readonly string[]) => urls.map((url) => new URL(url).hostname).join();

@@ -11,7 +11,7 @@ import type { EtcdWorld } from './etcd-world.js';
 /** etcd's server-side request timeout, which applies if the client's deadline is longer. */
 const serverMsMax = 7_000;
 
-export interface ClientPlace {
+export interface ClientOptions {
   readonly node: string;
   readonly endpoint: string;
   readonly deadlineMs: number;
@@ -23,7 +23,7 @@ export interface SimAdmin extends EtcdAdmin, MaintenanceClient {
   putLarge(key: string, value: string, bytes: number): Promise<void>;
 }
 
-export function simulatedAdmin(world: EtcdWorld, connection: ClientPlace): SimAdmin {
+export function simulatedAdmin(world: EtcdWorld, connection: ClientOptions): SimAdmin {
   const { endpoint, node, deliver } = connection;
   const host = world.hostOf(endpoint);
   let closed = false;

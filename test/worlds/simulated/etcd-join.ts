@@ -10,12 +10,12 @@ import type { EtcdConf } from './etcd-model.js';
 import type { SimEtcd } from './etcd-process.js';
 import type { EtcdWorld } from './etcd-world.js';
 
-export type Birth =
+export type StartupResult =
   | { readonly kind: 'kept'; readonly disk: EtcdDisk }
   | { readonly kind: 'fresh'; readonly disk: EtcdDisk; readonly list: readonly MemberRow[] }
   | { readonly kind: 'refused'; readonly exitCode: number; readonly lastWords: string };
 
-export function joinedDisk(world: EtcdWorld, node: string, conf: EtcdConf): Birth {
+export function joinedDisk(world: EtcdWorld, node: string, conf: EtcdConf): StartupResult {
   const disk = world.diskOf(node);
   if (disk?.damage !== undefined) return { kind: 'refused', ...disk.damage };
   if (disk !== undefined) return { kind: 'kept', disk };
@@ -24,7 +24,7 @@ export function joinedDisk(world: EtcdWorld, node: string, conf: EtcdConf): Birt
   return conf.initialClusterState === 'new' ? bootstrapped(world, node, conf) : joined(world, node, conf);
 }
 
-function bootstrapped(world: EtcdWorld, node: string, conf: EtcdConf): Birth {
+function bootstrapped(world: EtcdWorld, node: string, conf: EtcdConf): StartupResult {
   const list = conf.initialCluster
     .map(({ name, peerURLs }): MemberRow => {
       const id = bootstrapMemberId(peerURLs, conf.initialClusterToken);
@@ -43,7 +43,7 @@ function bootstrapped(world: EtcdWorld, node: string, conf: EtcdConf): Birth {
   return { kind: 'fresh', disk, list };
 }
 
-function joined(world: EtcdWorld, node: string, conf: EtcdConf): Birth {
+function joined(world: EtcdWorld, node: string, conf: EtcdConf): StartupResult {
   const [peer] = answeringPeers(world, node, conf);
   if (peer === undefined)
     return fatal('cannot fetch cluster info from peer urls: could not retrieve cluster information');
@@ -90,7 +90,7 @@ function sameURLs(a: readonly string[], b: readonly string[]): boolean {
   return a.length === b.length && a.every((url) => b.includes(url));
 }
 
-function fatal(error: string): Birth {
+function fatal(error: string): StartupResult {
   const lastWords = JSON.stringify({ level: 'fatal', msg: 'discovery failed', error });
   return { kind: 'refused', exitCode: 1, lastWords };
 }

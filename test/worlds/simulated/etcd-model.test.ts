@@ -74,7 +74,7 @@ describe('a simulated cluster', () => {
     await cluster.wait(4_000);
     expect(await cluster.kindOf(leader.admin.linearizableRead())).toBe('deadline');
     await cluster.call(others[0]!.admin.put('a', 'kept'));
-    cluster.network.mendAll();
+    cluster.network.healAll();
     await cluster.wait(3_000);
     expect(await cluster.call(leader.admin.get('a'))).toEqual({ kind: 'found', value: 'kept' });
     expect(cluster.lost).toEqual([]);
@@ -96,7 +96,7 @@ describe('a simulated cluster', () => {
     // It still considers itself the leader, because no peer can reach it.
     expect((await cluster.call(leader.admin.status())).leader).toBe(leader.disk!.memberId);
     expect(await cluster.kindOf(leader.admin.get('a'))).toMatch(/deadline|noLeader/);
-    cluster.network.mendAll();
+    cluster.network.healAll();
     await cluster.wait(1_000);
     expect(await cluster.call(leader.admin.get('a'))).toEqual({ kind: 'found', value: 'new' });
   });
@@ -341,24 +341,24 @@ describe('etcd failure modes in the model', () => {
    */
   async function lostWrites(
     seed: string,
-    hurt: (member: ModelMember, before: ReturnType<typeof cloneDisk>) => void,
+    applyFault: (member: ModelMember, before: ReturnType<typeof cloneDisk>) => void,
   ) {
     let lost = 0;
     for (let round = 0; round < 10; round++) {
       const cluster = await ModelCluster.started(`${seed} ${round}`);
-      const [hurtOne, away] = cluster.followers() as [ModelMember, ModelMember];
+      const [faulted, away] = cluster.followers() as [ModelMember, ModelMember];
       const leader = cluster.leader();
-      const before = cloneDisk(hurtOne.disk!);
+      const before = cloneDisk(faulted.disk!);
       away.kill();
       await cluster.wait(200);
       await cluster.call(leader.admin.put('a', 'acknowledged'));
-      hurt(hurtOne, before);
+      applyFault(faulted, before);
       leader.kill();
       await cluster.wait(100);
       away.start();
-      hurtOne.start();
+      faulted.start();
       await cluster.wait(10_000);
-      const found = await cluster.call(hurtOne.admin.get('a').catch(() => ({ kind: 'unanswered' as const })));
+      const found = await cluster.call(faulted.admin.get('a').catch(() => ({ kind: 'unanswered' as const })));
       if (found.kind === 'absent') {
         lost += 1;
         leader.start();

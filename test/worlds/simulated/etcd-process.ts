@@ -6,7 +6,7 @@ import { effectiveQuota, type MemberId } from '@etcd-agent/etcd';
 import type { ExitCause } from '@etcd-agent/platform';
 import type { Outcome } from './etcd-apply.js';
 import type { Command, EtcdDisk, LogEntry, MemberRow } from './etcd-disk.js';
-import { type Birth, joinedDisk } from './etcd-join.js';
+import { joinedDisk, type StartupResult } from './etcd-join.js';
 import type { EtcdCallbacks, EtcdConf, EtcdProcess } from './etcd-model.js';
 import { Raft, type RaftMessage } from './etcd-raft.js';
 import type { VersionRules } from './etcd-rules.js';
@@ -19,13 +19,13 @@ const loadMsMax = 350;
 const openMsMin = 40;
 const openMsMax = 250;
 /** The number of messages buffered for a suspended process. Further messages are lost. */
-const heldMax = 200;
+const bufferedMax = 200;
 /** Retry interval for an unconfirmed read. */
 const readRetryMs = 500;
 /** Retry interval for publishing the member's name. */
 const publishRetryMs = 7_000;
 /** How long a member keeps running after it has applied its own removal. */
-const farewellMs = 1_000;
+const removalExitDelayMs = 1_000;
 
 export class SimEtcd implements EtcdProcess {
   #state: 'loading' | 'running' | 'ended' = 'loading';
@@ -122,7 +122,7 @@ export class SimEtcd implements EtcdProcess {
   whenActive(act: () => void): void {
     if (this.#state === 'ended') return;
     if (this.#hangingSinceMs === undefined) act();
-    else if (this.#held.length < heldMax) this.#held.push(act);
+    else if (this.#held.length < bufferedMax) this.#held.push(act);
   }
 
   /** Runs `act` as soon as the client port responds. */
@@ -170,9 +170,9 @@ export class SimEtcd implements EtcdProcess {
    * Sends a command to the leader as soon as there is one, but not after `untilMs`. `onOutcome` receives the outcome
    * and may never be called.
    */
-  propose(command: Command, untilMs: number, told: (outcome: Outcome) => void): void {
+  propose(command: Command, untilMs: number, onOutcome: (outcome: Outcome) => void): void {
     const request = this.world.newRequest();
-    this.#proposals.set(request, told);
+    this.#proposals.set(request, onOutcome);
     this.#queued.set(request, { command, untilMs });
     this.#flush();
   }
@@ -207,8 +207,8 @@ export class SimEtcd implements EtcdProcess {
   learnRemoved(): void {
     if (!this.active) return;
     const fails = !this.#ready && this.rules.removedStartMayFail && this.world.chance.happens(0.5);
-    if (fails) this.end({ kind: 'exited', code: 1 }, `${removedWords}\n${startFailedWords}`);
-    else this.end({ kind: 'exited', code: 0 }, removedWords);
+    if (fails) this.end({ kind: 'exited', code: 1 }, `${removedLogLine}\n${startFailedLogLine}`);
+    else this.end({ kind: 'exited', code: 0 }, removedLogLine);
   }
 
   end(cause: ExitCause, lastWords: string): void {
@@ -225,20 +225,20 @@ export class SimEtcd implements EtcdProcess {
   }
 
   #load(): void {
-    const birth: Birth = joinedDisk(this.world, this.node, this.conf);
-    if (birth.kind === 'refused') {
-      this.end({ kind: 'exited', code: birth.exitCode }, birth.lastWords);
+    const startup: StartupResult = joinedDisk(this.world, this.node, this.conf);
+    if (startup.kind === 'refused') {
+      this.end({ kind: 'exited', code: startup.exitCode }, startup.lastWords);
       return;
     }
-    const { disk } = birth;
+    const { disk } = startup;
     if (this.rules.minor < this.world.minorOf(disk.clusterId, this.rules.minor)) {
-      this.end({ kind: 'exited', code: 1 }, olderWords);
+      this.end({ kind: 'exited', code: 1 }, downgradeLogLine);
       return;
     }
-    this.world.starting(this, disk, birth.kind === 'fresh');
+    this.world.starting(this, disk, startup.kind === 'fresh');
     this.#disk = disk;
-    if (birth.kind === 'fresh') {
-      this.#joinList = birth.list;
+    if (startup.kind === 'fresh') {
+      this.#joinList = startup.list;
       this.world.setDisk(this.node, disk);
       this.callbacks.onWal?.(disk);
     }
@@ -285,10 +285,10 @@ export class SimEtcd implements EtcdProcess {
     const { clock, chance } = this.world;
     const raft = this.raft;
     if (raft?.role === 'leader') {
-      const heir = raft.members.find(
+      const transferee = raft.members.find(
         ({ id, role }) => role === 'voter' && id !== raft.id && this.#peerRaft(id) !== undefined,
       );
-      if (heir !== undefined) raft.transferTo(heir.id);
+      if (transferee !== undefined) raft.transferTo(transferee.id);
     }
     clock.quietlyAfter(chance.between(30, 200), () =>
       this.end({ kind: 'signalled', signal: 'SIGTERM' }, 'received signal; shutting down: terminated'),
@@ -313,22 +313,22 @@ export class SimEtcd implements EtcdProcess {
   #onApplied(entry: LogEntry, outcome: Outcome): void {
     const { command, request } = entry;
     if (command.kind === 'add' && command.member.role === 'learner' && !this.rules.learners) {
-      this.end({ kind: 'exited', code: 2 }, learnerWords);
+      this.end({ kind: 'exited', code: 2 }, learnerPanicLine);
       return;
     }
     if (command.kind === 'remove' && outcome.kind === 'done') {
       this.links.delete(command.memberId);
       if (command.memberId === this.#disk!.memberId)
-        this.world.clock.quietlyAfter(farewellMs, () => this.learnRemoved());
+        this.world.clock.quietlyAfter(removalExitDelayMs, () => this.learnRemoved());
     }
     // Every member checks its own file when it applies a write. A joining member is exempt, because real etcd receives
     // a snapshot where this model replays the whole log.
     if (command.kind === 'put' && outcome.kind === 'done' && this.#ready && this.#isOverQuota())
       this.world.clock.quietlyAfter(0, () => this.whenReady(() => this.checkQuota(command)));
     if (request !== undefined) {
-      const told = this.#proposals.get(request);
+      const onOutcome = this.#proposals.get(request);
       this.#proposals.delete(request);
-      told?.(outcome);
+      onOutcome?.(outcome);
     }
     for (const [key, read] of this.#reads) this.#finishRead(key, read);
   }
@@ -341,7 +341,7 @@ export class SimEtcd implements EtcdProcess {
     // Raft calls this in the middle of an operation, so the work is deferred.
     this.world.clock.quietlyAfter(0, () => {
       if (!this.active) return;
-      if (this.rules.tellsLeaderChange) {
+      if (this.rules.reportsLeaderChange) {
         for (const [key, { index, then }] of this.#reads) {
           if (index !== undefined) continue;
           this.#reads.delete(key);
@@ -413,9 +413,9 @@ type ReadMessage =
   | { readonly kind: 'read'; readonly request: string }
   | { readonly kind: 'readable'; readonly request: string; readonly index: number };
 
-const startFailedWords = '{"level":"fatal","msg":"listener failed","error":"server is stopping"}';
-const olderWords =
+const startFailedLogLine = '{"level":"fatal","msg":"listener failed","error":"server is stopping"}';
+const downgradeLogLine =
   '{"level":"fatal","msg":"invalid downgrade; server version is lower than determined cluster version"}';
-const learnerWords = 'panic: ConfChange type should be either AddNode, RemoveNode or UpdateNode';
-const removedWords =
+const learnerPanicLine = 'panic: ConfChange type should be either AddNode, RemoveNode or UpdateNode';
+const removedLogLine =
   '{"level":"warn","msg":"server error","error":"the member has been permanently removed from the cluster"}';

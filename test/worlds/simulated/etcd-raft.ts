@@ -40,7 +40,7 @@ export type RaftMessage =
   | { readonly kind: 'propose'; readonly command: Command; readonly request: string };
 
 /** The services that raft needs from its process. */
-export interface RaftOutside {
+export interface RaftEnvironment {
   readonly clock: SimClock;
   readonly chance: SimChance;
   readonly heartbeatMs: number;
@@ -86,7 +86,7 @@ export class Raft {
 
   constructor(
     readonly disk: EtcdDisk,
-    private readonly outside: RaftOutside,
+    private readonly outside: RaftEnvironment,
   ) {
     const { clock, chance, electionMs } = outside;
     // etcd shortens its first election timeout so that a starting cluster elects a leader quickly.
@@ -241,9 +241,9 @@ export class Raft {
 
   #onVote(from: MemberId, { term, pre, transfer, last }: RaftMessage & { readonly kind: 'vote' }): void {
     const { clock, electionMs } = this.outside;
-    const loyal =
+    const inLease =
       this.role === 'leader' || (this.leader !== undefined && clock.nowMs - this.#heardAtMs < electionMs);
-    if (term > this.term && loyal && !transfer) return;
+    if (term > this.term && inLease && !transfer) return;
     if (term > this.term && !pre) this.#becomeFollower(term, undefined);
     const own = lastOf(this.disk);
     const upToDate = last.term > own.term || (last.term === own.term && last.index >= own.index);

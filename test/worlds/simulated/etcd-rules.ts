@@ -18,7 +18,7 @@ export interface VersionRules {
   /** The voters that must have been connected for {@link healthMs} before a member can be added. */
   readonly addNeeds: 'allVoters' | 'quorumOfTheEnlarged';
   /** A pending read fails with "leader changed" if the leader changes. */
-  readonly tellsLeaderChange: boolean;
+  readonly reportsLeaderChange: boolean;
 }
 
 export function rulesOf(text: string): VersionRules {
@@ -33,7 +33,7 @@ export function rulesOf(text: string): VersionRules {
     preVote: learners,
     removedStartMayFail: isAtLeast(version, '3.5.0'),
     addNeeds: relaxed ? 'quorumOfTheEnlarged' : 'allVoters',
-    tellsLeaderChange: learners,
+    reportsLeaderChange: learners,
   };
 }
 
@@ -41,7 +41,7 @@ export function rulesOf(text: string): VersionRules {
 const healthMs = 5_000;
 
 /** The cluster as seen by the member that received the request. */
-export interface Judge {
+export interface MemberView {
   readonly self: MemberId;
   readonly members: readonly MemberRow[];
   readonly nowMs: number;
@@ -49,12 +49,16 @@ export interface Judge {
   connectedSinceMs(id: MemberId): number | undefined;
 }
 
-export function mayAdd(judge: Judge, role: MemberRow['role'], rules: VersionRules): Refusal | undefined {
-  const voters = votersOf(judge);
+export function mayAdd(
+  memberView: MemberView,
+  role: MemberRow['role'],
+  rules: VersionRules,
+): Refusal | undefined {
+  const voters = votersOf(memberView);
   const started = voters.filter(isStarted).length;
   const growsFromOne = started === 1 && voters.length === 1;
   if (role === 'voter' && !growsFromOne && started < majority(voters.length + 1)) return notEnoughStarted;
-  const connected = connectedCount(judge, voters);
+  const connected = connectedCount(memberView, voters);
   const enough =
     rules.addNeeds === 'allVoters'
       ? connected === voters.length
@@ -62,35 +66,35 @@ export function mayAdd(judge: Judge, role: MemberRow['role'], rules: VersionRule
   return enough ? undefined : unhealthy;
 }
 
-export function mayRemove(judge: Judge, id: MemberId): Refusal | undefined {
-  if (judge.members.find((row) => row.id === id)?.role === 'learner') return undefined;
-  const voters = votersOf(judge);
+export function mayRemove(memberView: MemberView, id: MemberId): Refusal | undefined {
+  if (memberView.members.find((row) => row.id === id)?.role === 'learner') return undefined;
+  const voters = votersOf(memberView);
   const others = voters.filter((row) => row.id !== id);
   if (others.filter(isStarted).length < majority(others.length)) return notEnoughStarted;
   // A disconnected member is not part of the active quorum.
-  if (id !== judge.self && judge.connectedSinceMs(id) === undefined) return undefined;
-  return connectedCount(judge, voters) - 1 < majority(voters.length - 1) ? unhealthy : undefined;
+  if (id !== memberView.self && memberView.connectedSinceMs(id) === undefined) return undefined;
+  return connectedCount(memberView, voters) - 1 < majority(voters.length - 1) ? unhealthy : undefined;
 }
 
 /** Evaluated by the leader. `matchOf` returns a member's match index. */
 export function mayPromote(
-  judge: Judge,
+  memberView: MemberView,
   id: MemberId,
   matchOf: (id: MemberId) => number | undefined,
 ): Refusal | undefined {
   const match = matchOf(id);
   if (match === undefined) return refused('notFound', 'member not found').refusal;
-  if (match < (matchOf(judge.self) ?? 0) * readyShare) {
+  if (match < (matchOf(memberView.self) ?? 0) * readyShare) {
     return refused('notReady', 'can only promote a learner member which is in sync with leader').refusal;
   }
-  const voters = votersOf(judge);
+  const voters = votersOf(memberView);
   return 1 + voters.filter(isStarted).length < majority(voters.length + 1) ? notEnoughStarted : undefined;
 }
 
 /** The fraction of the leader's log that a learner needs for promotion. */
 const readyShare = 0.9;
 
-function votersOf({ members }: Judge): readonly MemberRow[] {
+function votersOf({ members }: MemberView): readonly MemberRow[] {
   return members.filter(({ role }) => role === 'voter');
 }
 
@@ -99,11 +103,11 @@ function isStarted({ name }: MemberRow): boolean {
 }
 
 /** Counts the voters that have been connected for long enough, including this member. */
-function connectedCount(judge: Judge, voters: readonly MemberRow[]): number {
+function connectedCount(memberView: MemberView, voters: readonly MemberRow[]): number {
   return voters.filter(({ id }) => {
-    if (id === judge.self) return true;
-    const since = judge.connectedSinceMs(id);
-    return since !== undefined && since < judge.nowMs - healthMs;
+    if (id === memberView.self) return true;
+    const since = memberView.connectedSinceMs(id);
+    return since !== undefined && since < memberView.nowMs - healthMs;
   }).length;
 }
 

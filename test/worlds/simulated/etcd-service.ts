@@ -18,7 +18,7 @@ import {
 } from './etcd-apply.js';
 import type { AlarmType, Command, MemberRow } from './etcd-disk.js';
 import type { SimEtcd } from './etcd-process.js';
-import { type Judge, mayAdd, mayPromote, mayRemove } from './etcd-rules.js';
+import { type MemberView, mayAdd, mayPromote, mayRemove } from './etcd-rules.js';
 
 export type Answer<T> =
   | { readonly kind: 'value'; readonly value: T }
@@ -55,9 +55,9 @@ export const status: Call<MemberStatus> = (server, answer) => {
 
 export function memberList(linearizable: boolean): Call<Member[]> {
   return forVoters((server, answer, untilMs) => {
-    const tell = () => answer({ kind: 'value', value: listOf(server) });
-    if (linearizable) read(server, untilMs, answer, tell);
-    else tell();
+    const respond = () => answer({ kind: 'value', value: listOf(server) });
+    if (linearizable) read(server, untilMs, answer, respond);
+    else respond();
   });
 }
 
@@ -121,7 +121,7 @@ export function memberAdd(
       answer(refused('other', `etcd ${rules.version} has no learners: nothing was added`));
       return;
     }
-    const refusal = mayAdd(judgeOf(server), role, rules);
+    const refusal = mayAdd(memberViewOf(server), role, rules);
     if (refusal !== undefined) {
       answer({ kind: 'refused', refusal });
       return;
@@ -135,7 +135,7 @@ export function memberAdd(
 
 export function memberRemove(id: MemberId): Call<void> {
   return forVoters((server, answer, untilMs) => {
-    const refusal = mayRemove(judgeOf(server), id);
+    const refusal = mayRemove(memberViewOf(server), id);
     if (refusal !== undefined) answer({ kind: 'refused', refusal });
     else propose({ kind: 'remove', memberId: id }, () => undefined)(server, answer, untilMs);
   });
@@ -176,7 +176,7 @@ export function memberPromote(id: MemberId): Call<void> {
 }
 
 /** How often the old leader checks whether the transferee has become the leader. */
-const handOverLookMs = 10;
+const transferPollMs = 10;
 
 export function moveLeader(to: MemberId): Call<void> {
   return forVoters((server, answer, untilMs) => {
@@ -194,7 +194,7 @@ export function moveLeader(to: MemberId): Call<void> {
     const observe = () => {
       if (!server.running || server.world.clock.nowMs > untilMs) return;
       if (raft.leader === to) answer({ kind: 'value', value: undefined });
-      else server.world.clock.quietlyAfter(handOverLookMs, observe);
+      else server.world.clock.quietlyAfter(transferPollMs, observe);
     };
     observe();
   });
@@ -225,7 +225,7 @@ function promoteAsLeader(
   answer: (answer: Answer<void>) => void,
 ): void {
   const raft = leader.raft!;
-  const refusal = mayPromote(judgeOf(leader), id, (each) => raft.progress.get(each)?.match);
+  const refusal = mayPromote(memberViewOf(leader), id, (each) => raft.progress.get(each)?.match);
   if (refusal !== undefined) answer({ kind: 'refused', refusal });
   else propose({ kind: 'promote', memberId: id }, () => undefined)(leader, answer, untilMs);
 }
@@ -258,7 +258,7 @@ function listOf(server: SimEtcd): Member[] {
   return server.members.map((row) => ({ ...row, started: row.name !== '' }));
 }
 
-function judgeOf(server: SimEtcd): Judge {
+function memberViewOf(server: SimEtcd): MemberView {
   return {
     self: server.disk!.memberId,
     members: server.members,

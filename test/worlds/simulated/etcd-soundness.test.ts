@@ -71,13 +71,13 @@ async function history(seed: string, rollBack: boolean) {
         if (chance.happens(0.3)) network.partition(names.slice(0, 2), names.slice(2));
         break;
       default:
-        network.mendAll();
+        network.healAll();
     }
     if (rollBack && chance.happens(0.3) && member.disk !== undefined)
       older.set(member.node, cloneDisk(member.disk));
     await cluster.wait(chance.between(0, 2_500));
   }
-  network.mendAll();
+  network.healAll();
   over = true;
   await cluster.wait(3_000);
   await Promise.all(writes);

@@ -11,7 +11,7 @@ import type { SimEtcd } from './etcd-process.js';
 import type { SimNetwork } from './network.js';
 
 /** The polling interval for peer connections, and the timeout after which a silent one is dropped. */
-const linkLookMs = 200;
+const linkPollMs = 200;
 const linkSilenceMs = 5_000;
 
 export class EtcdWorld {
@@ -66,7 +66,7 @@ export class EtcdWorld {
     }
     if (this.#looking) return;
     this.#looking = true;
-    this.clock.quietlyAfter(linkLookMs, () => this.#lookAtLinks());
+    this.clock.quietlyAfter(linkPollMs, () => this.#lookAtLinks());
   }
 
   ended(process: SimEtcd): void {
@@ -182,7 +182,7 @@ export class EtcdWorld {
       if (process.active && process.raft?.leaderIsSettled === true) this.#raiseMinor(process);
     }
     this.#looking = this.#processes.size > 0;
-    if (this.#looking) this.clock.quietlyAfter(linkLookMs, () => this.#lookAtLinks());
+    if (this.#looking) this.clock.quietlyAfter(linkPollMs, () => this.#lookAtLinks());
   }
 
   #lookAtLinksOf(process: SimEtcd): void {

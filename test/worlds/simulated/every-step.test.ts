@@ -5,31 +5,31 @@
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { rotatingSample } from '../../support/rotation.js';
+import { type FaultPoint, faultPointsOf } from './fault-points.js';
 import { type Repair, runRepair } from './run-repair.js';
 import type { ClusterOptions } from './sim-cluster.js';
-import { type Strike, strikesAt } from './strikes.js';
 
-interface Struck extends Repair {
+interface RepairCase extends Repair {
   readonly name: string;
   /** Injects only every nth fault. Greater than 1 if another repair has similar steps and gets every fault. */
   readonly stride: number;
 }
 
-const wipedFollower = (version: string, stride: number): Struck => ({
+const wipedFollower = (version: string, stride: number): RepairCase => ({
   name: `a wiped follower, etcd ${version}`,
   version,
   flavour: 'process',
   loss: { kind: 'wipe', on: 'follower', etcd: 'killed' },
   stride,
 });
-const wipedLeader = (version: string, stride: number): Struck => ({
+const wipedLeader = (version: string, stride: number): RepairCase => ({
   name: `a leader that is wiped while it runs, etcd ${version}`,
   version,
   flavour: 'systemd',
   loss: { kind: 'wipe', on: 'leader', etcd: 'running' },
   stride,
 });
-const repairs: readonly Struck[] = [
+const repairs: readonly RepairCase[] = [
   wipedFollower('3.5.30', 1),
   wipedFollower('3.3.25', 6),
   wipedFollower('3.4.23', 6),
@@ -89,19 +89,24 @@ async function failuresOf(
 ): Promise<string[]> {
   const undisturbed = await runRepair(repair, undefined, parts);
   expect(undisturbed.breaches).toEqual([]);
-  const strikes = rotatingSample(strikesAt(undisturbed.steps), stride);
+  const faultPoints = rotatingSample(faultPointsOf(undisturbed.steps), stride);
   const failed: string[] = [];
-  for (const strike of strikes) {
-    const { breaches, steps, log } = await runRepair(repair, strike, parts);
-    const { what } = undisturbed.steps[strike.act]!;
-    expect(steps[strike.act]?.what, 'the run diverged from the undisturbed run').toBe(what);
-    if (breaches.length > 0) failed.push(told(strike, what, breaches, log));
+  for (const faultPoint of faultPoints) {
+    const { breaches, steps, log } = await runRepair(repair, faultPoint, parts);
+    const { what } = undisturbed.steps[faultPoint.act]!;
+    expect(steps[faultPoint.act]?.what, 'the run diverged from the undisturbed run').toBe(what);
+    if (breaches.length > 0) failed.push(describeFailure(faultPoint, what, breaches, log));
     if (failed.length === failuresMax) break;
   }
   return failed;
 }
 
-function told({ victim, moment, act }: Strike, what: string, breaches: readonly object[], log: string) {
+function describeFailure(
+  { victim, moment, act }: FaultPoint,
+  what: string,
+  breaches: readonly object[],
+  log: string,
+) {
   const end = log.trimEnd().split('\n').slice(-logLinesMax).join('\n');
   return `${victim} struck ${moment} act ${act} (${what}):\n${breaches.map((each) => JSON.stringify(each)).join('\n')}\n${end}`;
 }

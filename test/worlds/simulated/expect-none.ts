@@ -1,9 +1,9 @@
 /** Runs jobs and reports failures as readable text, because a diff of long logs is unreadable. */
 import { availableParallelism } from 'node:os';
 import { expect } from 'vitest';
+import { describeFailure } from './describe-failure.js';
 import { runMany } from './run-many.js';
 import type { Job, JobResult } from './seed-worker.js';
-import { tellFailure } from './tell-failure.js';
 
 const workers = Math.max(2, Math.min(availableParallelism(), 8));
 /** Enough failures to compare them. */
@@ -30,11 +30,11 @@ export async function failuresOf(
   return { failed, done };
 }
 
-export async function expectNone(jobs: readonly Job[]): Promise<void> {
+export async function expectNoFailures(jobs: readonly Job[]): Promise<void> {
   const { failed } = await failuresOf(jobs, failuresMax);
-  if (failed.length > 0) expect.fail(sayFailures(failed));
+  if (failed.length > 0) expect.fail(formatFailures(failed));
 }
 
-export function sayFailures(failed: readonly JobResult[]): string {
-  return `\n${failed.map((result) => tellFailure(result, logLinesMax)).join('\n\n')}`;
+export function formatFailures(failed: readonly JobResult[]): string {
+  return `\n${failed.map((result) => describeFailure(result, logLinesMax)).join('\n\n')}`;
 }

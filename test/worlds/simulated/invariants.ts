@@ -45,7 +45,7 @@ const unaskedMsMin = 290_000;
 const someUnaskedMsMin = 55_000;
 
 /** The maximum time between an agent's check of all peers and the peer query of the etcd that it then starts. */
-const mendedMsMax = 1_000;
+const reconnectedMsMax = 1_000;
 /**
  * Deadline for an agent to stop an etcd that started under an old ID. The agent may be suspended for three minutes
  * first.
@@ -133,7 +133,7 @@ export class Invariants {
       this.#begin(record);
     };
     const observe = () => {
-      this.#knowledge!.seePositions();
+      this.#knowledge!.observePositions();
       this.observe();
       cluster.clock.after(1_000, observe);
     };
@@ -174,7 +174,7 @@ export class Invariants {
       for (const other of cluster.nodes)
         if (!cluster.network.reachBothWays(one, other))
           this.#apartMs.set(`${one} ${other}`, cluster.clock.nowMs);
-    this.#knowledge!.seeWhoAnswers();
+    this.#knowledge!.observeReachability();
     for (const { memberId, disk } of this.#changedOver.size === 0 ? [] : cluster.etcd.running())
       if (memberId !== undefined && disk !== undefined && this.#changedOver.has(memberId))
         this.#begunOnNothing.add(disk);
@@ -188,16 +188,16 @@ export class Invariants {
    * etcd takes its ID from the first peer that responds. A peer that reconnects between the agent's check and that
    * query may know only the old ID. No agent can prevent this, but it must stop an etcd that started this way.
    */
-  #isMisled(node: string, former: MemberId): boolean {
+  #isMisled(node: string, previousId: MemberId): boolean {
     const cluster = this.#cluster;
     if (cluster === undefined) return false;
-    const truth = this.#truthOf(former);
+    const truth = this.#truthOf(previousId);
     // Its peers have switched to a different cluster than the one it was configured to join.
     if (
       truth !== undefined &&
       truth !== this.#truths.get(cluster.host(node).spec()?.cluster.clusterId ?? '')
     ) {
-      this.#changedOver.add(former);
+      this.#changedOver.add(previousId);
       return true;
     }
     // An ID that is still a member was supplied by the caller that started etcd, not by a lagging peer.
@@ -207,9 +207,9 @@ export class Invariants {
         this.#apartMs.get(`${node} ${peer}`) ?? Number.NEGATIVE_INFINITY,
         this.#startedMs.get(peer) ?? Number.NEGATIVE_INFINITY,
       );
-      const isMended =
-        cluster.clock.nowMs - silentMs <= mendedMsMax && cluster.network.reachBothWays(node, peer);
-      return isMended && disk?.applied.members.some(({ id }) => id === former) === true;
+      const isReconnected =
+        cluster.clock.nowMs - silentMs <= reconnectedMsMax && cluster.network.reachBothWays(node, peer);
+      return isReconnected && disk?.applied.members.some(({ id }) => id === previousId) === true;
     });
   }
 
@@ -235,7 +235,7 @@ export class Invariants {
         return;
       case 'stopEtcd':
         // The operator requested this stop, and the coordinator records it.
-        if (cluster.host(node).operates) return;
+        if (cluster.host(node).isInOperation) return;
         this.#act(node, 'stopEtcd');
         this.#mayStop(node);
         return;
@@ -311,13 +311,13 @@ export class Invariants {
   }
 
   #oneInFlight({ members }: ClusterTruth): void {
-    const flying = [...members.values()].filter(
+    const joining = [...members.values()].filter(
       ({ by, started, role }) => by === 'agent' && (!started || role === 'learner'),
     );
-    if (flying.length > 1)
+    if (joining.length > 1)
       this.#breach(
         'I2',
-        `concurrent joins: ${flying.map(({ id, peerURLs }) => `${id} ${peerURLs.join()}`).join(', ')}`,
+        `concurrent joins: ${joining.map(({ id, peerURLs }) => `${id} ${peerURLs.join()}`).join(', ')}`,
       );
   }
 
@@ -432,7 +432,7 @@ export class Invariants {
   #onFile(node: string, { kind, path, to }: Extract<AgentAction, { kind: 'file' }>['change']): void {
     const cluster = this.#cluster!;
     const { dataDir } = cluster;
-    const { disk, operates } = cluster.host(node);
+    const { disk, isInOperation: operates } = cluster.host(node);
     // OperationInvariants checks the data that an operation moves, and an operation may discard its own partial
     // restore.
     if (operates && (kind === 'move' || path.startsWith(`${dataDir}/.restore-`))) return;
@@ -473,9 +473,9 @@ export class Invariants {
     if (cluster === undefined || disk === undefined) return;
     const { index } = lastOf(disk);
     const starts = `${node} starts ${id} at index ${index}`;
-    const knower = this.#knowledge!.knower(node, id, index);
-    if (knower !== undefined) {
-      this.#breach('I4', `${starts}, and ${knower.peer} has seen it at ${knower.at}`);
+    const witness = this.#knowledge!.findWitness(node, id, index);
+    if (witness !== undefined) {
+      this.#breach('I4', `${starts}, and ${witness.peer} has seen it at ${witness.at}`);
       return;
     }
     const truth = this.#truthOf(id);
@@ -509,7 +509,7 @@ export class Invariants {
     cluster.log.add(node, `does ${what}`);
     // Check now, because the disk may be lost or rolled back later.
     const host = cluster.host(node);
-    if (!host.obeys && !hasWrittenDecision(host, cluster.clock.nowMs))
+    if (!host.isExecutingRequest && !hasWrittenDecision(host, cluster.clock.nowMs))
       this.#breach('I8', `${node} does ${what} without a logged decision`);
   }
 

@@ -39,7 +39,7 @@ test('a failed join is retried successfully on a disk with space for only one co
   await joins();
   const joined = idOf();
   await faults.make({ kind: 'corruptWal', on: 'follower' });
-  expect(await cluster.becomesHealthy(600_000), await cluster.complaint()).toBe(true);
+  expect(await cluster.becomesHealthy(600_000), await cluster.healthProblem()).toBe(true);
   expect([former, joined]).not.toContain(idOf());
   // The data of the failed join is deleted. The data from before the repair is kept.
   expect(host.disk.members().map(({ disk }) => disk.memberId)).toEqual(
@@ -54,6 +54,6 @@ test('a failed join that the agent has stopped is not restarted, although the st
   await faults.make({ kind: 'wipe', on: 'follower', etcd: 'killed' });
   await joins();
   await faults.make({ kind: 'truncateBolt', on: 'follower' });
-  expect(await cluster.becomesHealthy(60_000), await cluster.complaint()).toBe(true);
+  expect(await cluster.becomesHealthy(60_000), await cluster.healthProblem()).toBe(true);
   expect(invariants.breaches).toEqual([]);
 });

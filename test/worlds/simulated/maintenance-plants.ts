@@ -1,7 +1,7 @@
 /** Deliberate bugs in automatic maintenance. Each one disables a guard, to show that the simulation notices. */
 import type { HealParts } from './agent-core.js';
 import type { Breach } from './invariants.js';
-import { lying, type Plant, withRule } from './plants.js';
+import { type Plant, withFalseObservation, withRule } from './plants.js';
 import { loadPrefix } from './sim-load.js';
 
 type ObservedState = Parameters<HealParts['plan']>[0];
@@ -19,7 +19,7 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   peerClaimsIgnored: {
     breaks: ['I14', 'I3'],
     from: 28,
-    plant: lying((observed) => ({
+    plant: withFalseObservation((observed) => ({
       ...observed,
       peers: observed.peers.map((peer) =>
         peer.kind === 'up' ? { ...peer, view: { ...peer.view, maintenance: undefined } } : peer,
@@ -60,7 +60,11 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
       ),
     })),
   },
-  pauseIgnored: { breaks: ['I16'], from: 4, plant: lying((observed) => ({ ...observed, pause: undefined })) },
+  pauseIgnored: {
+    breaks: ['I16'],
+    from: 4,
+    plant: withFalseObservation((observed) => ({ ...observed, pause: undefined })),
+  },
   windowIgnored: {
     breaks: ['I16'],
     from: 55,
@@ -118,7 +122,7 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   startedDuringCopy: {
     breaks: ['I18'],
     from: 39,
-    plant: lying((observed) =>
+    plant: withFalseObservation((observed) =>
       observed.service.kind === 'inactive'
         ? {
             ...observed,
@@ -146,7 +150,7 @@ function seenBy(rule: string, lie: (observed: ObservedState) => ObservedState): 
 }
 
 function withFacts(lie: (facts: Facts) => Facts): Plant {
-  return lying((observed) => ({
+  return withFalseObservation((observed) => ({
     ...observed,
     maintenance: observed.maintenance && lie(observed.maintenance),
   }));

@@ -2,7 +2,7 @@
 import type { MaintenancePolicy } from '@etcd-agent/protocol';
 import type { Target, TimedFault } from '../../scenarios/scenario.js';
 import type { SimChance } from './chance.js';
-import { healableRound, nuisanceFaults, type Schedule, scheduleOf } from './schedule.js';
+import { healableRound, randomTransientFaults, type Schedule, scheduleOf } from './schedule.js';
 import type { Load } from './sim-load.js';
 
 /**
@@ -116,7 +116,7 @@ function faultsOf(chance: SimChance, nodes: number): TimedFault[] {
     const round =
       nodes >= 3 && chance.happens(0.6)
         ? healableRound(chance, names)
-        : nuisanceFaults(chance, names, chance.int(1, 4));
+        : randomTransientFaults(chance, names, chance.int(1, 4));
     faults.push(...round.map(({ atMs, fault }) => ({ atMs: atMs + delayMs, fault })));
   }
   if (chance.happens(0.25)) {

@@ -42,7 +42,7 @@ export class SimNetwork {
     this.#cut.add(`${from} ${to}`);
   }
 
-  mend(from: string, to: string): void {
+  healLink(from: string, to: string): void {
     this.#cut.delete(`${from} ${to}`);
   }
 
@@ -66,7 +66,7 @@ export class SimNetwork {
     return this.#silent.has(host);
   }
 
-  mendAll(): void {
+  healAll(): void {
     this.#cut.clear();
     this.#silent.clear();
   }

@@ -85,7 +85,7 @@ export class OperationInvariants {
       return;
     }
     if (spec.hold === undefined) return;
-    const isStep = (action.kind === 'stopEtcd' || action.kind === 'startEtcd') && host.operates;
+    const isStep = (action.kind === 'stopEtcd' || action.kind === 'startEtcd') && host.isInOperation;
     const isFence = action.kind === 'stopEtcd' && this.#newestElsewhere(node) > spec.generation;
     if (!isStep && !isFence) this.breach('I11', `${node} does ${action.kind} under ${spec.hold.kind}`);
   }
@@ -110,11 +110,11 @@ export class OperationInvariants {
       return;
     }
     if (path !== dataDir && path !== `${dataDir}/member`) return;
-    if (spec.hold !== undefined && !host.operates)
+    if (spec.hold !== undefined && !host.isInOperation)
       this.breach('I11', `${node} moves ${path} aside under ${spec.hold.kind}`);
-    const isFormer = previous.some((each) => each.clusterId === disk.clusterId);
+    const isPrevious = previous.some((each) => each.clusterId === disk.clusterId);
     const isOwn = spec.hold === undefined && disk.clusterId === clusterId;
-    if (!isFormer && !isOwn) this.breach('I12', `${node} moves data of ${disk.clusterId} aside`);
+    if (!isPrevious && !isOwn) this.breach('I12', `${node} moves data of ${disk.clusterId} aside`);
   }
 
   /** Whether an operation, rather than a repair, moved this path aside. Such data is never deleted. */

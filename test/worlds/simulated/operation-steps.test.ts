@@ -6,15 +6,15 @@
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { rotatingSample } from '../../support/rotation.js';
-import { type Blow, type Operation, type OperationVerdict, runOperation } from './run-operation.js';
-import { type Strike, strikesAt } from './strikes.js';
+import { type FaultPoint, faultPointsOf } from './fault-points.js';
+import { type Operation, type OperationFault, type OperationVerdict, runOperation } from './run-operation.js';
 
-interface Struck extends Operation {
+interface OperationCase extends Operation {
   /** Injects only every nth fault. Greater than 1 if another run has the same steps and gets every fault. */
   readonly stride: number;
 }
 
-const operations: readonly Struck[] = [
+const operations: readonly OperationCase[] = [
   { kind: 'restore', version: '3.5.30', flavour: 'systemd', stride: 1 },
   { kind: 'restore', version: '3.3.25', flavour: 'process', stride: 12 },
   { kind: 'undo', version: '3.4.23', flavour: 'systemd', stride: 6 },
@@ -23,7 +23,7 @@ const operations: readonly Struck[] = [
  * The agent is killed after every step. Power losses and faults before a step have similar effects, so only every nth
  * is injected.
  */
-const likeStride = 6;
+const similarFaultStride = 6;
 
 /** The number of log lines printed for a failure. */
 const logLinesMax = 80;
@@ -45,17 +45,17 @@ describe('an operation resumes and completes after a fault at any step', () => {
     async (_, each) => {
       const undisturbed = await runOperation(each);
       expect(undisturbed.breaches).toEqual([]);
-      const blows = blowsAt(undisturbed);
+      const faultPoints = operationFaultsOf(undisturbed);
       const failed: string[] = [];
-      for (const blow of rotatingSample(blows, each.stride)) {
-        const { breaches, log } = await runOperation(each, blow);
+      for (const faultPoint of rotatingSample(faultPoints, each.stride)) {
+        const { breaches, log } = await runOperation(each, faultPoint);
         const what =
-          blow.victim === 'coordinator'
-            ? undisturbed.commandSteps[blow.step]
-            : undisturbed.steps[blow.act]?.what;
+          faultPoint.victim === 'coordinator'
+            ? undisturbed.commandSteps[faultPoint.step]
+            : undisturbed.steps[faultPoint.act]?.what;
         if (breaches.length > 0)
           failed.push(
-            `${JSON.stringify(blow)} (${what}):\n${breaches.map((breach) => JSON.stringify(breach)).join('\n')}\n${log.trimEnd().split('\n').slice(-logLinesMax).join('\n')}`,
+            `${JSON.stringify(faultPoint)} (${what}):\n${breaches.map((breach) => JSON.stringify(breach)).join('\n')}\n${log.trimEnd().split('\n').slice(-logLinesMax).join('\n')}`,
           );
         if (failed.length === failuresMax) break;
       }
@@ -64,14 +64,14 @@ describe('an operation resumes and completes after a fault at any step', () => {
   );
 });
 
-function blowsAt({ steps, commandSteps }: OperationVerdict): Blow[] {
-  const strikes = strikesAt(steps).filter(({ victim }) => victim !== 'etcd');
-  const isFirst = ({ victim, moment }: Strike) => victim === 'agent' && moment !== 'before';
+function operationFaultsOf({ steps, commandSteps }: OperationVerdict): OperationFault[] {
+  const hostFaults = faultPointsOf(steps).filter(({ victim }) => victim !== 'etcd');
+  const isFirst = ({ victim, moment }: FaultPoint) => victim === 'agent' && moment !== 'before';
   return [
-    ...strikes.filter(isFirst),
+    ...hostFaults.filter(isFirst),
     ...rotatingSample(
-      strikes.filter((strike) => !isFirst(strike)),
-      likeStride,
+      hostFaults.filter((hostFault) => !isFirst(hostFault)),
+      similarFaultStride,
     ),
     // All nodes receive the same calls, so one node is enough.
     ...commandSteps.flatMap((what, step) =>

@@ -7,12 +7,12 @@ import type { SimCluster } from './sim-cluster.js';
 import { SimProcess } from './sim-process.js';
 
 /** The operator's delay between two commands. */
-const handMs = 4_000;
+const commandDelayMs = 4_000;
 const tries = 20;
-const nobodysPeerURL = 'https://10.0.0.99:2380';
+const orphanPeerURL = 'https://10.0.0.99:2380';
 
 export async function makeRoom(cluster: SimCluster, node: string): Promise<void> {
-  const person = cluster.clock.forProcess(new SimProcess('person'));
+  const operatorClock = cluster.clock.forProcess(new SimProcess('person'));
   for (let attempt = 0; attempt < tries; attempt++) {
     const admin = cluster.client(
       cluster.nodes[(cluster.nodes.indexOf(node) + attempt) % cluster.nodes.length]!,
@@ -21,7 +21,7 @@ export async function makeRoom(cluster: SimCluster, node: string): Promise<void>
       for (const alarm of await admin.alarms()) if (alarm.type === 'NOSPACE') await admin.disarm(alarm);
       return;
     } catch {
-      await person.sleep(handMs);
+      await operatorClock.sleep(commandDelayMs);
     } finally {
       admin.close();
     }
@@ -30,35 +30,35 @@ export async function makeRoom(cluster: SimCluster, node: string): Promise<void>
 
 /** Adds a member entry for a host that does not exist. */
 export async function addForNobody(cluster: SimCluster): Promise<void> {
-  const person = cluster.clock.forProcess(new SimProcess('person'));
-  cluster.byHand.add(nobodysPeerURL);
+  const operatorClock = cluster.clock.forProcess(new SimProcess('person'));
+  cluster.byHand.add(orphanPeerURL);
   for (let attempt = 0; attempt < tries; attempt++) {
     const admin = cluster.client(cluster.nodes[attempt % cluster.nodes.length]!);
     try {
-      await admin.memberAdd([nobodysPeerURL], 'voter');
+      await admin.memberAdd([orphanPeerURL], 'voter');
       break;
     } catch {
-      await person.sleep(handMs);
+      await operatorClock.sleep(commandDelayMs);
     } finally {
       admin.close();
     }
   }
-  cluster.byHand.delete(nobodysPeerURL);
+  cluster.byHand.delete(orphanPeerURL);
 }
 
 export async function repairByHand(cluster: SimCluster, node: string): Promise<void> {
   const host = cluster.host(node);
   const { clock, log } = cluster;
-  const person = clock.forProcess(new SimProcess('person'));
+  const operatorClock = clock.forProcess(new SimProcess('person'));
   const spec = cluster.specs.get(node)!;
   const peerURL = spec.etcd.initialAdvertisePeerURLs[0]!;
 
   await new Promise<void>((resolve) => host.service.stop(10_000, resolve));
-  await person.sleep(handMs);
+  await operatorClock.sleep(commandDelayMs);
   const before = await through((admin) => admin.memberList({ linearizable: true }));
   const old = before.find(({ peerURLs }) => peerURLs.includes(peerURL));
   if (old !== undefined) await through((admin) => admin.memberRemove(old.id));
-  await person.sleep(handMs);
+  await operatorClock.sleep(commandDelayMs);
   if (host.disk.entry(`${cluster.dataDir}/member`) !== undefined)
     host.disk.rename(`${cluster.dataDir}/member`, `${cluster.dataDir}/member.by-hand-${clock.nowMs}`);
   cluster.byHand.add(peerURL);
@@ -69,7 +69,7 @@ export async function repairByHand(cluster: SimCluster, node: string): Promise<v
   const list = members
     .flatMap(({ peerURLs }) => peerURLs.map((url) => `${cluster.nodeOf(url)}=${url}`))
     .join(',');
-  await person.sleep(handMs);
+  await operatorClock.sleep(commandDelayMs);
   const conf = new TextDecoder().decode(host.disk.read(host.paths.etcdConf));
   host.disk.write(
     host.paths.etcdConf,
@@ -78,10 +78,11 @@ export async function repairByHand(cluster: SimCluster, node: string): Promise<v
     ),
     0o644,
   );
-  const permitEndMs = clock.nowMs + handMs;
+  const permitEndMs = clock.nowMs + commandDelayMs;
   host.disk.write(host.paths.firstStartPermit, new TextEncoder().encode('by hand\n'), 0o644);
   host.service.start();
-  while (host.disk.member(cluster.dataDir) === undefined && clock.nowMs < permitEndMs) await person.sleep(50);
+  while (host.disk.member(cluster.dataDir) === undefined && clock.nowMs < permitEndMs)
+    await operatorClock.sleep(50);
   host.disk.unlink(host.paths.firstStartPermit);
 
   async function through<T>(act: (admin: EtcdAdmin) => Promise<T>): Promise<T> {
@@ -93,7 +94,7 @@ export async function repairByHand(cluster: SimCluster, node: string): Promise<v
         return await act(admin);
       } catch (error) {
         last = error;
-        await person.sleep(1_000);
+        await operatorClock.sleep(1_000);
       } finally {
         admin.close();
       }

@@ -12,7 +12,7 @@ export type Plant = (core: AgentCore) => Partial<HealParts>;
 
 export const plants: Readonly<Record<string, Plant>> = {
   /** Every voter counts as healthy. */
-  noQuorumGuard: lying((observed) => {
+  noQuorumGuard: withFalseObservation((observed) => {
     const { cluster } = observed;
     if (cluster.kind === 'unknown') return observed;
     return { ...observed, cluster: { ...cluster, healthy: cluster.members.map(({ id }) => id) } };
@@ -60,7 +60,7 @@ export const plants: Readonly<Record<string, Plant>> = {
   lockTrusted: () => ({ decideAgain: false }),
 
   /** Starts etcd on any WAL, even a rolled-back one. */
-  rolledBackStarted: lying((observed) =>
+  rolledBackStarted: withFalseObservation((observed) =>
     observed.disk.kind === 'checked' ? { ...observed, disk: { ...observed.disk, behind: false } } : observed,
   ),
 
@@ -100,28 +100,37 @@ interface ScenarioPlant {
 export const scenarioPlants: Readonly<Record<string, ScenarioPlant>> = {
   /** Starts any installed etcd version. */
   minorSkipped: {
-    plant: lying((observed) => ({ ...observed, me: { ...observed.me, versionObjection: undefined } })),
+    plant: withFalseObservation((observed) => ({
+      ...observed,
+      me: { ...observed.me, versionObjection: undefined },
+    })),
     scenario: 'that skips minor versions',
     breaks: 'I13',
   },
 
   /** Treats the absence of any peer response as permission to start. */
   aloneIsEnough: {
-    plant: lying((observed) => ({ ...observed, durations: { ...observed.durations, unasked: 400_000 } })),
+    plant: withFalseObservation((observed) => ({
+      ...observed,
+      durations: { ...observed.durations, unasked: 400_000 },
+    })),
     scenario: 'and on a host that comes back last',
     breaks: 'I4',
   },
 
   /** Treats one peer without an objection as permission to start. */
   oneIsEnough: {
-    plant: lying((observed) => ({ ...observed, durations: { ...observed.durations, someUnasked: 400_000 } })),
+    plant: withFalseObservation((observed) => ({
+      ...observed,
+      durations: { ...observed.durations, someUnasked: 400_000 },
+    })),
     scenario: 'and on a host that comes back soon after one that was away',
     breaks: 'I4',
   },
 
   /** Starts the one-minute wait for the remaining peers while no peer has responded yet. */
   minuteWhileAlone: {
-    plant: lying((observed) => ({
+    plant: withFalseObservation((observed) => ({
       ...observed,
       durations: { ...observed.durations, someUnasked: observed.durations.unasked ?? 0 },
     })),
@@ -155,7 +164,7 @@ export const scenarioPlants: Readonly<Record<string, ScenarioPlant>> = {
 
   /** Starts etcd on the WAL of a previous cluster. */
   formerStarted: {
-    plant: lying((observed) => {
+    plant: withFalseObservation((observed) => {
       const { data, me } = observed;
       if (data.wal.kind !== 'present' || !me.former.includes(data.wal.clusterId)) return observed;
       const { clusterId, memberId } = me;
@@ -167,7 +176,7 @@ export const scenarioPlants: Readonly<Record<string, ScenarioPlant>> = {
 
   /** Treats the data of any other cluster as data of a previous cluster. */
   everythingIsFormer: {
-    plant: lying((observed) => {
+    plant: withFalseObservation((observed) => {
       const { data, me } = observed;
       const isOther = data.wal.kind === 'present' && data.wal.clusterId !== me.clusterId;
       if (!isOther || data.wal.kind !== 'present') return observed;
@@ -187,6 +196,6 @@ export function withRule(name: string, replaced: (rules: Rules) => Rules[string]
   });
 }
 
-export function lying(lie: (observed: ObservedState) => ObservedState): Plant {
+export function withFalseObservation(lie: (observed: ObservedState) => ObservedState): Plant {
   return (core) => ({ plan: (observed) => core.planHeal(lie(observed)) });
 }

@@ -4,7 +4,7 @@
  */
 import { randomInt } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { failuresMax, failuresOf, sayFailures } from './expect-none.js';
+import { failuresMax, failuresOf, formatFailures } from './expect-none.js';
 import { seedJobs } from './jobs.js';
 import { maintenanceSeed, operatedBy } from './run-seed.js';
 
@@ -31,6 +31,6 @@ it('new random seeds violate no invariant', { timeout: atMostMs + 20 * minuteMs 
   process.stderr.write(`simulated: ${done} new runs, from seed ${from} on, ${failed.length} failed\n`);
   expect(done).toBeGreaterThan(0);
   if (failed.length === 0) return;
-  if (process.env.CI === undefined) expect.fail(sayFailures(failed));
-  process.stderr.write(`${sayFailures(failed)}\n`);
+  if (process.env.CI === undefined) expect.fail(formatFailures(failed));
+  process.stderr.write(`${formatFailures(failed)}\n`);
 });

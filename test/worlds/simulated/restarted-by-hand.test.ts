@@ -30,7 +30,7 @@ test.each([300, 600, 900, 1_200])(
       await clock.runUntil(clock.nowMs + 10);
     await clock.runUntil(clock.nowMs + laterMs);
     await faults.make({ kind: 'stopByHand', on: 'follower' });
-    expect(await cluster.becomesHealthy(120_000), await cluster.complaint()).toBe(true);
+    expect(await cluster.becomesHealthy(120_000), await cluster.healthProblem()).toBe(true);
     expect(disk.member(dataDir)?.memberId).toBe(former.id);
     expect(invariants.breaches).toEqual([]);
   },

@@ -3,7 +3,7 @@ import { SimChance } from './chance.js';
 import { Invariants } from './invariants.js';
 import { MaintenanceInvariants } from './maintenance-invariants.js';
 import { type MaintenanceSchedule, maintenanceScheduleOf, quotaBytes } from './maintenance-schedule.js';
-import { Endangered, everythingIsThere, injectFaults, type Verdict } from './run-seed.js';
+import { AgentFaultInjector, injectFaults, type Verdict, verifyAcknowledgedWrites } from './run-seed.js';
 import { type ClusterOptions, SimCluster } from './sim-cluster.js';
 import { SimFaults } from './sim-faults.js';
 import { SimLoad } from './sim-load.js';
@@ -22,7 +22,7 @@ export async function runMaintenance(seed: string, planted: Pick<ClusterOptions,
   const schedule = maintenanceScheduleOf(chance.stream('schedule'));
   const invariants = new Invariants();
   const maintenance = new MaintenanceInvariants(schedule, invariants);
-  const endangered = new Endangered(schedule, chance.stream('danger'), () => invariants.observe());
+  const agentFaults = new AgentFaultInjector(schedule, chance.stream('danger'), () => invariants.observe());
   const durations = chance.stream('defragmentation');
   const cluster = await SimCluster.start({
     ...schedule,
@@ -34,7 +34,7 @@ export async function runMaintenance(seed: string, planted: Pick<ClusterOptions,
     onAction: (node, action) => {
       invariants.onAction(node, action);
       maintenance.onAction(node, action);
-      endangered.onAction(node, action);
+      agentFaults.onAction(node, action);
     },
   });
   cluster.log.add('seed', `${seed} ${JSON.stringify({ ...schedule, faults: undefined })}`);
@@ -43,12 +43,12 @@ export async function runMaintenance(seed: string, planted: Pick<ClusterOptions,
   const writers = new SimWriters(cluster);
   const run = new MaintenanceRun(cluster, schedule, invariants, maintenance);
   await cluster.clock.runUntil(cluster.clock.nowMs + 15_000);
-  endangered.cluster = cluster;
+  agentFaults.cluster = cluster;
   await run.fill();
-  endangered.cluster = undefined;
+  agentFaults.cluster = undefined;
   await run.finish();
   if (!invariants.isOver && schedule.maintenance !== undefined)
-    await everythingIsThere(cluster, writers, invariants);
+    await verifyAcknowledgedWrites(cluster, writers, invariants);
   writers.end();
   const { breaches, acts } = invariants;
   return { seed, breaches, log: cluster.log.text(), simulatedMs: cluster.clock.nowMs, acts };
@@ -163,7 +163,7 @@ class MaintenanceRun {
     const { cluster, invariants } = this;
     const endMs = cluster.clock.nowMs + progressMsMax;
     while (!invariants.isOver && !(await cluster.becomesHealthy(10_000)))
-      if (cluster.clock.nowMs > endMs) invariants.note('I6', `not healed: ${await cluster.complaint()}`);
+      if (cluster.clock.nowMs > endMs) invariants.note('I6', `not healed: ${await cluster.healthProblem()}`);
   }
 
   async #until(failure: string, isDone: () => boolean, invariant: 'I6' | 'I19' = 'I6'): Promise<void> {

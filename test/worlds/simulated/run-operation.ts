@@ -2,11 +2,11 @@
 
 import { SimChance } from './chance.js';
 import type { EtcdDisk } from './etcd-disk.js';
+import { ActionRecorder, type FaultPoint, type RepairAction } from './fault-points.js';
 import { Invariants } from './invariants.js';
-import { everythingIsThere, type Verdict } from './run-seed.js';
+import { type Verdict, verifyAcknowledgedWrites } from './run-seed.js';
 import { type ClusterOptions, SimCluster } from './sim-cluster.js';
 import { SimWriters } from './sim-writers.js';
-import { type RepairAct, RepairWatch, type Strike } from './strikes.js';
 
 export interface Operation {
   readonly kind: 'restore' | 'undo';
@@ -18,15 +18,15 @@ export interface Operation {
  * A fault at an action of one host, or at a coordinator step: sending a call, receiving a response or writing the
  * record.
  */
-export type Blow = Strike | { readonly victim: 'coordinator'; readonly step: number };
+export type OperationFault = FaultPoint | { readonly victim: 'coordinator'; readonly step: number };
 
 export interface OperationVerdict extends Verdict {
   /** The actions of the target host's agent. */
-  readonly steps: readonly RepairAct[];
+  readonly steps: readonly RepairAction[];
   readonly commandSteps: readonly string[];
 }
 
-const struckNode = 'etcd1';
+const targetNode = 'etcd1';
 const watchMs = 1_000;
 const warmUpMs = 2_500;
 const operationMsMax = 120_000;
@@ -36,11 +36,11 @@ const awayMs = 1_000;
 
 export async function runOperation(
   { kind, version, flavour }: Operation,
-  blow?: Blow,
+  injectedFault?: OperationFault,
 ): Promise<OperationVerdict> {
   const seed = `${version} ${kind}`;
   const invariants = new Invariants();
-  const watch = new RepairWatch(blow?.victim === 'coordinator' ? undefined : blow);
+  const watch = new ActionRecorder(injectedFault?.victim === 'coordinator' ? undefined : injectedFault);
   /** Every data set that has been in the target host's data directory. */
   const held = new Set<EtcdDisk>();
   let keep = () => {};
@@ -57,7 +57,7 @@ export async function runOperation(
     },
   });
   const { clock, coordinator } = cluster;
-  const { disk } = cluster.host(struckNode);
+  const { disk } = cluster.host(targetNode);
   coordinator.againMs = awayMs;
   invariants.watch(cluster);
   const writers = new SimWriters(cluster);
@@ -73,28 +73,34 @@ export async function runOperation(
   }
 
   const commandSteps: string[] = [];
-  let struck = false;
+  let isInjected = false;
   coordinator.onStep = (what) => {
     commandSteps.push(what);
-    if (struck || blow?.victim !== 'coordinator' || commandSteps.length - 1 !== blow.step) return;
-    struck = true;
+    if (
+      isInjected ||
+      injectedFault?.victim !== 'coordinator' ||
+      commandSteps.length - 1 !== injectedFault.step
+    )
+      return;
+    isInjected = true;
     cluster.log.add('strike', `coordinator at ${what}`);
     coordinator.kill(awayMs);
   };
-  watch.begin(cluster, struckNode);
+  watch.begin(cluster, targetNode);
   const work = kind === 'undo' ? coordinator.undo([]) : coordinator.restore(whole);
   await cluster.settle(work, operationMsMax).catch((error: Error) => invariants.note('I6', error.message));
   watch.end();
   if (!(await cluster.becomesHealthy(healMsMax)))
-    invariants.note('I6', `not healed within ${healMsMax} ms: ${await cluster.complaint()}`);
-  await everythingIsThere(cluster, writers, invariants);
+    invariants.note('I6', `not healed within ${healMsMax} ms: ${await cluster.healthProblem()}`);
+  await verifyAcknowledgedWrites(cluster, writers, invariants);
   writers.end();
 
   keep();
   const there = new Set(disk.members().map((member) => member.disk));
   for (const { clusterId, memberId } of [...held].filter((each) => !there.has(each)))
-    invariants.note('I5', `the data of ${memberId} of ${clusterId} is not on ${struckNode} any more`);
-  if (blow !== undefined && !struck && !watch.struck) throw new Error('the fault was never injected');
+    invariants.note('I5', `the data of ${memberId} of ${clusterId} is not on ${targetNode} any more`);
+  if (injectedFault !== undefined && !isInjected && !watch.hasInjected)
+    throw new Error('the fault was never injected');
   const { breaches, acts } = invariants;
   return {
     seed,

@@ -7,7 +7,7 @@ import { type ConditionName, type MissingPartName, type Pair, pairs } from '../p
 import { SimChance } from './chance.js';
 import { Invariants } from './invariants.js';
 import { quotaBytes } from './maintenance-schedule.js';
-import { everythingIsThere, type Verdict } from './run-seed.js';
+import { type Verdict, verifyAcknowledgedWrites } from './run-seed.js';
 import { scheduleOf } from './schedule.js';
 import { type ClusterOptions, SimCluster } from './sim-cluster.js';
 import { SimFaults } from './sim-faults.js';
@@ -126,9 +126,9 @@ export async function runPair(name: string, seed: number): Promise<Verdict> {
   if (!areWritesBack()) invariants.note('I6', `no writes for ${writesMsMax / 1000} s`);
   if (!invariants.isOver) await clock.runUntil(clock.nowMs + outageMs);
   if (!invariants.isOver && !(await cluster.becomesHealthy(healthyMsMax)))
-    invariants.note('I6', `not healed: ${await cluster.complaint()}`);
+    invariants.note('I6', `not healed: ${await cluster.healthProblem()}`);
   writers.end();
-  if (!invariants.isOver) await everythingIsThere(cluster, writers, invariants);
+  if (!invariants.isOver) await verifyAcknowledgedWrites(cluster, writers, invariants);
   const { breaches, acts } = invariants;
   return { seed: String(seed), breaches, log: log.text(), simulatedMs: clock.nowMs, acts };
 }

@@ -5,12 +5,12 @@
 import type { Fault } from '../../scenarios/scenario.js';
 import { SimChance } from './chance.js';
 import type { EtcdDisk } from './etcd-disk.js';
+import { ActionRecorder, type FaultPoint, type RepairAction } from './fault-points.js';
 import { Invariants } from './invariants.js';
-import { everythingIsThere, type Verdict } from './run-seed.js';
+import { type Verdict, verifyAcknowledgedWrites } from './run-seed.js';
 import { type ClusterOptions, SimCluster } from './sim-cluster.js';
 import { SimFaults } from './sim-faults.js';
 import { SimWriters } from './sim-writers.js';
-import { type RepairAct, RepairWatch, type Strike } from './strikes.js';
 
 export interface Repair {
   readonly version: string;
@@ -21,7 +21,7 @@ export interface Repair {
 
 export interface RepairVerdict extends Verdict {
   /** The actions of the repairing agent. */
-  readonly steps: readonly RepairAct[];
+  readonly steps: readonly RepairAction[];
 }
 
 /** Agents start no repair until they have observed the cluster for this long. It elapses before the data loss. */
@@ -32,12 +32,12 @@ const healMsMax = 120_000;
 /** Without an injected fault, the repair runs undisturbed. `parts` replaces parts of the healing logic. */
 export async function runRepair(
   { version, flavour, loss }: Repair,
-  strike?: Strike,
+  injectedFault?: FaultPoint,
   parts?: ClusterOptions['parts'],
 ): Promise<RepairVerdict> {
   const seed = `${version} ${loss.kind} ${loss.on}`;
   const invariants = new Invariants();
-  const watch = new RepairWatch(strike);
+  const watch = new ActionRecorder(injectedFault);
   /** Every data set that has been on the host since the loss. */
   const held = new Set<EtcdDisk>();
   let keep = () => {};
@@ -69,8 +69,8 @@ export async function runRepair(
   };
   watch.begin(cluster, node!);
   if (!(await cluster.becomesHealthy(healMsMax)))
-    invariants.note('I6', `not healed within ${healMsMax} ms: ${await cluster.complaint()}`);
-  await everythingIsThere(cluster, writers, invariants);
+    invariants.note('I6', `not healed within ${healMsMax} ms: ${await cluster.healthProblem()}`);
+  await verifyAcknowledgedWrites(cluster, writers, invariants);
   writers.end();
 
   keep();
@@ -79,7 +79,7 @@ export async function runRepair(
     invariants.note('I5', `the data of ${memberId} is not on ${node} any more`);
   if (disk.member(cluster.dataDir)?.memberId === lost)
     invariants.note('I6', `${node} is still member ${lost}`);
-  if (strike !== undefined && !watch.struck) throw new Error('the fault was never injected');
+  if (injectedFault !== undefined && !watch.hasInjected) throw new Error('the fault was never injected');
   const { breaches, acts } = invariants;
   return {
     seed,

@@ -2,7 +2,7 @@
 import type { Scenario } from '../../scenarios/scenario.js';
 import { SimChance } from './chance.js';
 import { Invariants } from './invariants.js';
-import { everythingIsThere, type Verdict } from './run-seed.js';
+import { type Verdict, verifyAcknowledgedWrites } from './run-seed.js';
 import { type ClusterOptions, SimCluster } from './sim-cluster.js';
 import { SimFaults } from './sim-faults.js';
 import type { ServiceFlavour } from './sim-services.js';
@@ -43,8 +43,9 @@ export async function runScenario(
   const faults = await SimFaults.of(cluster);
   const { clock } = cluster;
   const { ends } = scenario;
-  const anew = ends.kind === 'healed' && ends.anew !== undefined ? faults.nodesOf(ends.anew)[0]! : undefined;
-  const former = anew === undefined ? undefined : memberOf(anew);
+  const replacedNode =
+    ends.kind === 'healed' && ends.withNewId !== undefined ? faults.nodesOf(ends.withNewId)[0]! : undefined;
+  const previousId = replacedNode === undefined ? undefined : memberOf(replacedNode);
   const startMs = clock.nowMs;
   for (const { atMs, fault } of scenario.faults) {
     await clock.runUntil(startMs + atMs);
@@ -66,11 +67,14 @@ export async function runScenario(
     switch (ends.kind) {
       case 'healed': {
         const endMs = Math.max(faults.longestMs, clock.nowMs) + ends.withinMs;
-        if (anew !== undefined && !(await clock.runUntilDone(() => memberOf(anew) !== former, endMs)))
-          invariants.note('I6', `${anew} is still member ${former}`);
+        if (
+          replacedNode !== undefined &&
+          !(await clock.runUntilDone(() => memberOf(replacedNode) !== previousId, endMs))
+        )
+          invariants.note('I6', `${replacedNode} is still member ${previousId}`);
         if (!(await cluster.becomesHealthy(endMs - clock.nowMs)))
-          invariants.note('I6', `not healed within ${ends.withinMs} ms: ${await cluster.complaint()}`);
-        await everythingIsThere(cluster, writers, invariants);
+          invariants.note('I6', `not healed within ${ends.withinMs} ms: ${await cluster.healthProblem()}`);
+        await verifyAcknowledgedWrites(cluster, writers, invariants);
         return;
       }
       case 'quiet':
@@ -87,7 +91,7 @@ export async function runScenario(
             `${node} does not wait for ${ends.rule} but for: ${rules.join(', ') || 'nothing'}`,
           );
         if (invariants.acts > actsBefore) invariants.note('I6', `${node} acted although it should wait`);
-        await everythingIsThere(cluster, writers, invariants);
+        await verifyAcknowledgedWrites(cluster, writers, invariants);
       }
     }
   }

@@ -25,9 +25,9 @@ const healMsMax = 600_000;
 /** How long the agents must stay idle after quorum is lost. */
 const quietMs = 180_000;
 /** The maximum number of faults per seed that hit an agent right after its own action. */
-const dangersMax = 6;
+const agentFaultsMax = 6;
 /** The probability that an agent is suspended after an action, in a round with `briefSuspensions`. */
-const napDanger = 0.5;
+const suspensionProbability = 0.5;
 
 /** The prefixes of seeds in which an operator acts on the whole cluster. */
 export const operatedBy: Readonly<Record<Operated, string>> = { restores: 'r', changes: 'c' };
@@ -46,7 +46,7 @@ export async function runSeed(
   const chance = new SimChance(seed);
   const schedule = scheduleOf(chance.stream('schedule'), operatedIn(seed));
   const invariants = new Invariants();
-  const endangered = new Endangered(schedule, chance.stream('danger'), () => invariants.observe());
+  const agentFaults = new AgentFaultInjector(schedule, chance.stream('danger'), () => invariants.observe());
   const cluster = await SimCluster.start({
     chance,
     nodes: schedule.nodes,
@@ -57,7 +57,7 @@ export async function runSeed(
     ...planted,
     onAction: (node, action) => {
       invariants.onAction(node, action);
-      endangered.onAction(node, action);
+      agentFaults.onAction(node, action);
     },
   });
   cluster.log.add('seed', `${seed} ${JSON.stringify({ ...schedule, rounds: undefined })}`);
@@ -68,15 +68,15 @@ export async function runSeed(
     // Wait until the bootstrap has finished and the agents have persisted each other's log positions.
     await cluster.clock.runUntil(cluster.clock.nowMs + 15_000);
     for (const round of schedule.rounds) {
-      endangered.cluster = cluster;
-      endangered.naps = round.naps === true;
+      agentFaults.cluster = cluster;
+      agentFaults.briefSuspensions = round.briefSuspensions === true;
       const bad = await runRound(cluster, faults, invariants, round);
-      endangered.cluster = undefined;
+      agentFaults.cluster = undefined;
       if (bad !== undefined) invariants.note('I6', bad);
       if (invariants.isOver) break;
     }
     if (schedule.rounds.at(-1)?.ends !== 'quiet' && !invariants.isOver)
-      await everythingIsThere(cluster, writers, invariants);
+      await verifyAcknowledgedWrites(cluster, writers, invariants);
   } finally {
     writers.end();
   }
@@ -103,7 +103,7 @@ async function runRound(
     if (await cluster.becomesHealthy(10_000)) return undefined;
   }
   if (invariants.isOver) return undefined;
-  return `not healed ${healMsMax / 1000} s after the last fault: ${await cluster.complaint()}`;
+  return `not healed ${healMsMax / 1000} s after the last fault: ${await cluster.healthProblem()}`;
 }
 
 /** Returns when the last fault has been injected and any manual work has finished. */
@@ -127,7 +127,7 @@ export async function injectFaults(
  * Checks I1 again as a client, by reading back every acknowledged write. Writes to a cluster that an operator has since
  * replaced must be absent, unless the snapshot contained them.
  */
-export async function everythingIsThere(
+export async function verifyAcknowledgedWrites(
   cluster: SimCluster,
   writers: SimWriters,
   invariants: Invariants,
@@ -158,10 +158,10 @@ export async function everythingIsThere(
 }
 
 /** Kills or suspends agents right after they start an action, so that faults fall between any two steps of a repair. */
-export class Endangered {
+export class AgentFaultInjector {
   cluster: SimCluster | undefined;
-  naps = false;
-  #left = dangersMax;
+  briefSuspensions = false;
+  #left = agentFaultsMax;
 
   constructor(
     private readonly schedule: Pick<Schedule, 'agentDanger'>,
@@ -178,12 +178,12 @@ export class Endangered {
     const { events, positions, diskVerified, observedLog } = host.paths;
     if (action.kind === 'file' && [events, positions, diskVerified, observedLog].includes(action.change.path))
       return;
-    if (!chance.happens(this.naps ? napDanger : this.schedule.agentDanger)) return;
+    if (!chance.happens(this.briefSuspensions ? suspensionProbability : this.schedule.agentDanger)) return;
     this.#left -= 1;
-    const kind = this.naps ? 1 : chance.int(0, 5);
+    const kind = this.briefSuspensions ? 1 : chance.int(0, 5);
     cluster.clock.after(chance.between(0, 20), () => {
       this.observe();
-      if (this.naps) host.stopAgent(chance.between(200, 4_000));
+      if (this.briefSuspensions) host.stopAgent(chance.between(200, 4_000));
       else if (kind === 0) host.powerCut(chance.between(2_000, 30_000));
       else if (kind === 1) host.stopAgent(chance.between(1_000, 60_000));
       else host.killAgent(chance.between(200, 5_000));

@@ -3,9 +3,9 @@
  * that way.
  */
 import { it } from 'vitest';
-import { expectNone } from './expect-none.js';
+import { expectNoFailures } from './expect-none.js';
 import { scenarioJobs } from './jobs.js';
 
 it('scenarios reach their expected outcome on an etcd without learners', { timeout: 2_400_000 }, async () => {
-  await expectNone(scenarioJobs('withoutLearners'));
+  await expectNoFailures(scenarioJobs('withoutLearners'));
 });

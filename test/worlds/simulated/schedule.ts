@@ -24,7 +24,7 @@ export interface Round {
   readonly faults: readonly TimedFault[];
   readonly ends: 'healed' | 'quiet';
   /** Agents are only suspended briefly after their actions, because the round cannot tolerate another loss. */
-  readonly naps?: true;
+  readonly briefSuspensions?: true;
 }
 
 const versions = ['3.3.25', '3.4.23', '3.5.16', '3.5.30'];
@@ -74,7 +74,7 @@ export function scheduleOf(chance: SimChance, operated?: Operated): Schedule {
   };
 }
 
-type Harm = (chance: SimChance, on: Target, atMs: number) => TimedFault[];
+type FaultGenerator = (chance: SimChance, on: Target, atMs: number) => TimedFault[];
 
 const at = (atMs: number, fault: Fault): TimedFault => ({ atMs, fault });
 
@@ -82,7 +82,7 @@ const at = (atMs: number, fault: Fault): TimedFault => ({ atMs, fault });
  * Faults that destroy a member's data or membership. A round applies them to no more nodes than the quorum can
  * tolerate.
  */
-const losses: readonly (readonly [weight: number, harm: Harm])[] = [
+const losses: readonly (readonly [weight: number, harm: FaultGenerator])[] = [
   [5, (_, on, ms) => [at(ms, { kind: 'wipe', on, etcd: 'killed' })]],
   [4, (_, on, ms) => [at(ms, { kind: 'wipe', on, etcd: 'running' })]],
   [2, (_, on, ms) => [at(ms, { kind: 'corruptWal', on })]],
@@ -128,7 +128,7 @@ const losses: readonly (readonly [weight: number, harm: Harm])[] = [
 ];
 
 /** Faults that clear by themselves or with a restart. They can hit any node at any time. */
-const nuisances: readonly (readonly [weight: number, harm: Harm])[] = [
+const transientFaults: readonly (readonly [weight: number, harm: FaultGenerator])[] = [
   [3, (_, on, ms) => [at(ms, { kind: 'kill', on })]],
   [1, (_, on, ms) => [at(ms, { kind: 'stopByHand', on })]],
   [2, (_, on, ms) => [at(ms, { kind: 'loseConf', on })]],
@@ -168,14 +168,18 @@ export function healableRound(chance: SimChance, names: readonly Target[]): Time
     faults[faults.indexOf(each)] = at(each.atMs, { kind: 'wipe', on, etcd: 'killed' });
   }
   const extra = victims.length === 0 ? chance.int(1, 4) : chance.happens(0.5) ? chance.int(1, 3) : 0;
-  faults.push(...nuisanceFaults(chance, names, extra));
+  faults.push(...randomTransientFaults(chance, names, extra));
   if (chance.happens(0.15)) faults.push(...oneCut(chance, names));
   return faults.sort((a, b) => a.atMs - b.atMs);
 }
 
-export function nuisanceFaults(chance: SimChance, names: readonly Target[], count: number): TimedFault[] {
+export function randomTransientFaults(
+  chance: SimChance,
+  names: readonly Target[],
+  count: number,
+): TimedFault[] {
   return Array.from({ length: count }, () =>
-    weighted(chance, nuisances)(chance, chance.pick(names), chance.between(0, 2 * spreadMs)),
+    weighted(chance, transientFaults)(chance, chance.pick(names), chance.between(0, 2 * spreadMs)),
   ).flat();
 }
 
@@ -206,10 +210,10 @@ function twoOfThree(chance: SimChance, names: readonly Target[]): Round {
     at(2_000, { kind: 'wipe', on: first!, etcd: 'running' }),
     at(2_000 + apartMs, { kind: 'wipe', on: second!, etcd: 'running' }),
   ];
-  if (!chance.happens(0.5)) return { faults: wipes, ends: 'healed', naps: true };
+  if (!chance.happens(0.5)) return { faults: wipes, ends: 'healed', briefSuspensions: true };
   const on = chance.pick(names);
   const faults = [at(0, { kind: 'raiseNospace', on }), ...wipes, at(60_000, { kind: 'makeRoom', on })];
-  return { faults, ends: 'healed', naps: true };
+  return { faults, ends: 'healed', briefSuspensions: true };
 }
 
 function oneCut(chance: SimChance, names: readonly Target[]): TimedFault[] {

@@ -5,7 +5,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import { scenarios } from '../../scenarios/index.js';
-import { expectNone } from './expect-none.js';
+import { expectNoFailures } from './expect-none.js';
 import { pairJobs, scenarioJobs, seedJobs } from './jobs.js';
 import { maintenanceSeed, operatedBy } from './run-seed.js';
 
@@ -30,13 +30,13 @@ describe('a cluster under random faults', () => {
     const changed = [sleepyRestart, 1].flatMap((from) =>
       seedJobs(from, from === 1 ? changes : 1, undefined, operatedBy.changes),
     );
-    await expectNone([...jobs, ...changed, ...seedJobs(withoutLock, 1), ...seedJobs(1, seeds)]);
+    await expectNoFailures([...jobs, ...changed, ...seedJobs(withoutLock, 1), ...seedJobs(1, seeds)]);
   });
 });
 
 describe('automatic maintenance', () => {
   it('reclaims space under faults without costing quorum or data', { timeout: 40 * minutes }, async () => {
-    await expectNone(seedJobs(1, maintenanceSeeds, undefined, maintenanceSeed));
+    await expectNoFailures(seedJobs(1, maintenanceSeeds, undefined, maintenanceSeed));
   });
 });
 
@@ -44,7 +44,7 @@ describe('a failure condition combined with an unavailable component', () => {
   it('writes return during every modelled pair of faults, and none is lost', {
     timeout: 40 * minutes,
   }, async () => {
-    await expectNone(pairJobs(1, 1));
+    await expectNoFailures(pairJobs(1, 1));
   });
 });
 
@@ -56,6 +56,6 @@ describe('scenarios', () => {
   it(`all ${scenarios.length} reach their expected outcome, rotating through the etcd versions`, {
     timeout: 40 * minutes,
   }, async () => {
-    await expectNone(scenarioJobs('once'));
+    await expectNoFailures(scenarioJobs('once'));
   });
 });

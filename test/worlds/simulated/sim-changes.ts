@@ -61,7 +61,7 @@ export function move(node: string): LiveChange {
     const other = seen.find((each) => each.healthy && each.node !== node);
     if (entry === undefined || other === undefined) throw new Error(`${node} cannot be moved now`);
     if (entry.peerURLs.join() !== peerURLs.join())
-      await asked(command, other.endpoint, (admin) => admin.memberUpdate(entry.id, peerURLs));
+      await withAdmin(command, other.endpoint, (admin) => admin.memberUpdate(entry.id, peerURLs));
     await restartPending(command, links);
     await command.publish({ moving: undefined });
   };
@@ -153,13 +153,13 @@ async function refuseUnhealthy(command: LiveCommand): Promise<void> {
 
 async function observe(command: LiveCommand): Promise<ClusterState> {
   const wanted = command.record().members.filter(({ name }) => !command.record().unwanted.includes(name));
-  const seen = await Promise.all(wanted.map(({ name }) => lookAt(command, name)));
+  const seen = await Promise.all(wanted.map(({ name }) => observeMember(command, name)));
   const healthy = seen.find((each) => each.healthy);
   const nothing = { listed: [] as readonly Member[], alarms: [] };
   const { listed, alarms } =
     healthy === undefined
       ? nothing
-      : await asked(command, healthy.endpoint, async (admin) => ({
+      : await withAdmin(command, healthy.endpoint, async (admin) => ({
           listed: await admin.memberList({ linearizable: true }),
           alarms: await admin.alarms(),
         })).catch(() => nothing);
@@ -172,15 +172,17 @@ async function observe(command: LiveCommand): Promise<ClusterState> {
 }
 
 /** A moving member stays at its old address until it restarts. */
-async function lookAt(command: LiveCommand, node: string): Promise<MemberState> {
+async function observeMember(command: LiveCommand, node: string): Promise<MemberState> {
   const [present, former] = await Promise.all(
-    [movedAddress(node), addressOf(node)].map((address) => lookAtPlace(command, node, clientURLAt(address))),
+    [movedAddress(node), addressOf(node)].map((address) =>
+      observeEndpoint(command, node, clientURLAt(address)),
+    ),
   );
   return present!.answers ? present! : former!;
 }
 
-function lookAtPlace(command: LiveCommand, node: string, endpoint: string): Promise<MemberState> {
-  return asked(command, endpoint, async (admin) => {
+function observeEndpoint(command: LiveCommand, node: string, endpoint: string): Promise<MemberState> {
+  return withAdmin(command, endpoint, async (admin) => {
     const { memberId, leader, version, raftAppliedIndex: appliedIndex } = await admin.status();
     const common = { node, endpoint, answers: true, memberId };
     const known = { ...common, version, isLeader: leader === memberId, appliedIndex };
@@ -193,7 +195,7 @@ function lookAtPlace(command: LiveCommand, node: string, endpoint: string): Prom
   }));
 }
 
-async function asked<T>(
+async function withAdmin<T>(
   { admin: open }: LiveCommand,
   endpoint: string,
   act: (admin: EtcdAdmin) => Promise<T>,

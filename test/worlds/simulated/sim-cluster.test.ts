@@ -21,7 +21,7 @@ test("a simulated cluster is unhealthy while a member's keys differ, even withou
   // Without an etcd restart, the agents take an hour to detect the divergence.
   expect(faults.longestMs - clock.nowMs).toBe(3_600_000);
   await clock.runUntil(clock.nowMs + 20_000);
-  expect(await cluster.complaint()).toBe('the keys of the members differ');
-  expect(await cluster.becomesHealthy(600_000), await cluster.complaint()).toBe(true);
+  expect(await cluster.healthProblem()).toBe('the keys of the members differ');
+  expect(await cluster.becomesHealthy(600_000), await cluster.healthProblem()).toBe(true);
   expect(disk.member(dataDir)).not.toBe(former);
 });

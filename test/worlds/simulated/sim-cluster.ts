@@ -129,7 +129,7 @@ export class SimCluster {
   async addHost(node: string): Promise<void> {
     if (this.hosts.has(node)) return;
     const host = this.#newHost(node);
-    host.exchangeProgram(this.host(this.nodes[0]!).program);
+    host.installEtcdVersion(this.host(this.nodes[0]!).program);
     await host.reinstall(this.specs.get(node)!, 0);
   }
 
@@ -214,7 +214,7 @@ export class SimCluster {
   async becomesHealthy(limitMs: number): Promise<boolean> {
     const endMs = this.clock.nowMs + limitMs;
     while (this.clock.nowMs < endMs) {
-      if ((await this.complaint()) === undefined) return true;
+      if ((await this.healthProblem()) === undefined) return true;
       await this.clock.runUntil(this.clock.nowMs + 1_000);
     }
     return false;
@@ -230,7 +230,7 @@ export class SimCluster {
    * Describes the first health problem. Returns undefined if every node is a healthy voter with the same keys, no alarm
    * is active and every agent is idle.
    */
-  async complaint(): Promise<string | undefined> {
+  async healthProblem(): Promise<string | undefined> {
     for (const host of this.nodes.map((node) => this.host(node))) {
       if (host.service.process?.ready !== true) return `etcd of ${host.node} is not ready`;
       const running = this.etcd.running().find(({ node }) => node === host.node);

@@ -188,13 +188,13 @@ export class SimCoordinator {
     const links = await this.#reach(process);
     const nodes = this.cluster.nodes.filter((node) => !without.includes(node));
     const views = await each(partOf(links, nodes), (link) => link.call('operation.look', { operation: of }));
-    const bearers = views.filter(
+    const dataNodes = views.filter(
       ({ quarantine, dataDir, repairOf }) =>
         repairOf !== former.bootstrapId &&
         [quarantine?.clusterId, clusterOf(dataDir)].includes(former.clusterId),
     );
-    if (bearers.length < quorum(former.members.length))
-      throw new Refused(`data of the previous cluster is on ${bearers.length} nodes`);
+    if (dataNodes.length < quorum(former.members.length))
+      throw new Refused(`data of the previous cluster is on ${dataNodes.length} nodes`);
     const operation = { kind: 'undo', id, command, nodes, of } as const;
     this.#begin(id, undone(this.#record, former, operation, this.#nextGeneration(links)));
     await this.#carryOut(process, links);
@@ -216,7 +216,7 @@ export class SimCoordinator {
     const id = { operation: operation.id };
     const part = partOf(links, operation.nodes, dispensable);
     await this.#publish(part);
-    let bearers = part;
+    let dataNodes = part;
     if (operation.kind === 'restore') {
       await each(part, (link) => link.call('operation.quarantine', id));
       await each(part, (link) => link.call('operation.place', id));
@@ -226,12 +226,12 @@ export class SimCoordinator {
         const { dataDir } = await link.call('operation.look', { operation: operation.of });
         return dataDir.kind === 'ours' && dataDir.wal.kind === 'present' ? [link] : [];
       });
-      bearers = put.flat();
+      dataNodes = put.flat();
     }
-    await each(bearers, (link) => link.call('operation.start', id));
+    await each(dataNodes, (link) => link.call('operation.start', id));
     await this.#untilHealthy(
       process,
-      bearers.map(({ node }) => node),
+      dataNodes.map(({ node }) => node),
       dispensable - (operation.nodes.length - part.length),
     );
     this.#keep({ ...this.#record, generation: this.#record.generation + 1, underWay: undefined });
@@ -287,7 +287,7 @@ export class SimCoordinator {
   async #complaint(
     process: SimProcess,
     nodes: readonly string[],
-    atLast: boolean,
+    isTimedOut: boolean,
     unhealthyMax: number,
   ): Promise<string | undefined> {
     const { clusterId, members, underWay } = this.#record;
@@ -299,11 +299,11 @@ export class SimCoordinator {
       const admins = all.filter((_, at) => written[at]!.status === 'fulfilled' || isAlarm(written[at]!));
       if (underWay?.kind === 'restore' && (await this.#dropFormerAlarms(admins[0] ?? all[0]!)))
         return 'alarms of the previous cluster';
-      const isTolerated = atLast && all.length - admins.length <= unhealthyMax;
+      const isTolerated = isTimedOut && all.length - admins.length <= unhealthyMax;
       for (const outcome of written) {
         if (outcome.status === 'fulfilled' || isAlarm(outcome)) continue;
         const error = outcome.reason as EtcdError;
-        const isLeft = underWay?.kind === 'undo' && admins.length > 0 && (atLast || !error.retryable);
+        const isLeft = underWay?.kind === 'undo' && admins.length > 0 && (isTimedOut || !error.retryable);
         if (!isLeft && !isTolerated) return error.message;
       }
       const statuses = await Promise.all(admins.map((admin) => admin.status()));

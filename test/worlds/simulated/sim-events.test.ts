@@ -32,11 +32,11 @@ test("a logged action does not violate I8, even if the host's disk is rolled bac
   const { invariants, cluster, faults } = await world();
   await faults.make({ kind: 'copyDisk', on: 'follower' });
   await faults.make({ kind: 'wipe', on: 'follower', etcd: 'killed' });
-  expect(await cluster.becomesHealthy(60_000), await cluster.complaint()).toBe(true);
+  expect(await cluster.becomesHealthy(60_000), await cluster.healthProblem()).toBe(true);
   const { acts } = invariants;
   expect(acts).toBeGreaterThan(0);
   await faults.make({ kind: 'rollBack', on: 'follower' });
-  expect(await cluster.becomesHealthy(120_000), await cluster.complaint()).toBe(true);
+  expect(await cluster.becomesHealthy(120_000), await cluster.healthProblem()).toBe(true);
   expect(invariants.acts).toBeGreaterThan(acts);
   expect(invariants.breaches).toEqual([]);
 });

@@ -256,7 +256,7 @@ export class SimFaults {
         }
     },
     silence: ({ on }) => this.#each(on, (node) => this.cluster.network.silence(node)),
-    mendNetwork: () => this.cluster.network.mendAll(),
+    mendNetwork: () => this.cluster.network.healAll(),
     powerCut: ({ on, forMs }) => this.#each(on, (node) => this.#host(node).powerCut(forMs)),
     killAgent: ({ on, forMs }) => this.#each(on, (node) => this.#host(node).killAgent(forMs)),
     stopAgent: ({ on, forMs }) => this.#each(on, (node) => this.#host(node).stopAgent(forMs)),
@@ -278,9 +278,9 @@ export class SimFaults {
     resumeRestore: () => this.#inBackground(this.cluster.coordinator.resume()),
     changeSettings: () =>
       this.#change(changeSettings(this.cluster.coordinator.record.heartbeatInterval + 10)),
-    exchangeEtcd: ({ on, to }) => this.#each(on, (node) => this.#host(node).exchangeProgram(to)),
+    exchangeEtcd: ({ on, to }) => this.#each(on, (node) => this.#host(node).installEtcdVersion(to)),
     upgrade: ({ to }) => {
-      for (const node of this.cluster.nodes) this.#host(node).exchangeProgram(to);
+      for (const node of this.cluster.nodes) this.#host(node).installEtcdVersion(to);
       this.#change(upgradeTo(to));
     },
     moveNode: ({ on }) => this.#each(on, (node) => this.#change(move(node))),

@@ -8,7 +8,7 @@ import type { SimClock } from './clock.js';
 import { missing, type SimDisk } from './sim-disk.js';
 import type { SimProcess } from './sim-process.js';
 
-export interface FilesOutside {
+export interface FilesEnvironment {
   readonly disk: SimDisk;
   readonly process: SimProcess;
   readonly clock: SimClock;
@@ -18,11 +18,11 @@ export interface FilesOutside {
   /** Called before every change, so that the invariants can check deletions. */
   readonly onChange: (change: FileChange) => void;
   /** The outcome of a change during which the process dies. If undefined, it is random. */
-  readonly fate?: () => Fate | undefined;
+  readonly crashOutcome?: () => CrashOutcome | undefined;
 }
 
 /** `torn` means partly applied, which is possible only for non-atomic changes. */
-export type Fate = 'undone' | 'torn' | 'done';
+export type CrashOutcome = 'undone' | 'torn' | 'done';
 
 export interface FileChange {
   readonly kind: 'write' | 'append' | 'remove' | 'removeTree' | 'move';
@@ -39,7 +39,7 @@ const slowMs = 200;
 const readBytesMaxDefault = 16 * 1024 * 1024;
 const utf8 = { encode: new TextEncoder(), decode: new TextDecoder() };
 
-export function simFiles(outside: FilesOutside): Files {
+export function simFiles(outside: FilesEnvironment): Files {
   const { disk, process, clock, chance } = outside;
 
   function read<T>(act: () => T): Promise<T> {
@@ -56,11 +56,11 @@ export function simFiles(outside: FilesOutside): Files {
   function change<T>(change: FileChange, act: () => T, torn?: () => void): Promise<T> {
     return process.answer(({ resolve, reject }) => {
       const forget = process.atEnd(() => {
-        const fate = outside.fate?.() ?? drawnFate();
-        if (fate === 'undone') return;
+        const crashOutcome = outside.crashOutcome?.() ?? randomCrashOutcome();
+        if (crashOutcome === 'undone') return;
         try {
           outside.onChange(change);
-          if (fate === 'torn' && torn !== undefined) torn();
+          if (crashOutcome === 'torn' && torn !== undefined) torn();
           else act();
         } catch {
           // The change would have failed, so nothing changes.
@@ -83,7 +83,7 @@ export function simFiles(outside: FilesOutside): Files {
     });
   }
 
-  function drawnFate(): Fate {
+  function randomCrashOutcome(): CrashOutcome {
     const fraction = chance.fraction();
     if (fraction < 0.4) return 'undone';
     return fraction < 0.6 ? 'torn' : 'done';

@@ -21,7 +21,7 @@ import { restoredDisk } from './etcd-restore.js';
 import type { SimNetwork } from './network.js';
 import { type OfflineStep, simDatabase } from './sim-database.js';
 import { SimDisk } from './sim-disk.js';
-import { type Fate, type FileChange, simFiles } from './sim-files.js';
+import { type CrashOutcome, type FileChange, simFiles } from './sim-files.js';
 import type { NodeIdentity } from './sim-identities.js';
 import type { SimLog } from './sim-log.js';
 import { type MachineState, simMachine } from './sim-machine.js';
@@ -49,7 +49,7 @@ export type AgentAction =
       readonly what: string;
     };
 
-export interface HostOutside {
+export interface HostEnvironment {
   readonly node: string;
   readonly address: string;
   readonly core: AgentCore;
@@ -97,13 +97,13 @@ export class SimHost {
   readonly identity: StoredIdentity;
   powered = true;
   /** The outcome of a file change during which the agent dies. If undefined, it is random. */
-  fate: Fate | undefined;
+  crashOutcome: CrashOutcome | undefined;
   freeBytes = () => 20 * 1024 ** 3;
   #agent: RunningAgent | undefined;
   /** Incremented to invalidate a scheduled agent start. */
   #epoch = 0;
 
-  constructor(private readonly outside: HostOutside) {
+  constructor(private readonly outside: HostEnvironment) {
     const { node, address, core, chance, clock, etcd, identity } = outside;
     this.config = core.configSchema.parse({ etcdUser: '', serviceManager: outside.flavour });
     this.paths = core.pathsOf(this.config);
@@ -147,7 +147,7 @@ export class SimHost {
   }
 
   /** Installs another etcd version, as the package manager would. A running etcd keeps its binary. */
-  exchangeProgram(version: string): void {
+  installEtcdVersion(version: string): void {
     this.disk.unlink(packagedEtcd);
     this.disk.write(packagedEtcd, new TextEncoder().encode(version), 0o755);
   }
@@ -174,12 +174,12 @@ export class SimHost {
   }
 
   /** Whether the agent is executing a step of an operation. */
-  get operates(): boolean {
+  get isInOperation(): boolean {
     return (this.#agent?.operating ?? 0) > 0;
   }
 
   /** Whether the agent is executing an operator's request rather than its own decision. */
-  get obeys(): boolean {
+  get isExecutingRequest(): boolean {
     return (this.#agent?.ordered ?? 0) > 0;
   }
 
@@ -342,7 +342,7 @@ export class SimHost {
       chance,
       freeBytes: () => this.freeBytes(),
       onChange: (change) => onAction(node, { kind: 'file', change }),
-      fate: () => this.fate,
+      crashOutcome: () => this.crashOutcome,
     });
     const connect = ({ endpoint, deadlineMs }: EtcdConnection) =>
       process.answer<SimAdmin>(({ resolve }) =>
@@ -386,25 +386,28 @@ export class SimHost {
 
   #watched(process: SimProcess, admin: SimAdmin): SimAdmin {
     const { node, onAction } = this.outside;
-    const told = <T>(action: AgentAction, call: () => Promise<T>): Promise<T> => {
+    const reportAndCall = <T>(action: AgentAction, call: () => Promise<T>): Promise<T> => {
       onAction(node, action);
       return process.dead ? new Promise(() => undefined) : call();
     };
     return {
       ...admin,
       memberAdd: (peerURLs, role) =>
-        told({ kind: 'memberAdd', what: peerURLs.join() }, () => admin.memberAdd(peerURLs, role)),
-      memberRemove: (id) => told({ kind: 'memberRemove', what: id }, () => admin.memberRemove(id)),
-      memberPromote: (id) => told({ kind: 'memberPromote', what: id }, () => admin.memberPromote(id)),
-      moveLeader: (to) => told({ kind: 'moveLeader', what: to }, () => admin.moveLeader(to)),
+        reportAndCall({ kind: 'memberAdd', what: peerURLs.join() }, () => admin.memberAdd(peerURLs, role)),
+      memberRemove: (id) => reportAndCall({ kind: 'memberRemove', what: id }, () => admin.memberRemove(id)),
+      memberPromote: (id) =>
+        reportAndCall({ kind: 'memberPromote', what: id }, () => admin.memberPromote(id)),
+      moveLeader: (to) => reportAndCall({ kind: 'moveLeader', what: to }, () => admin.moveLeader(to)),
       disarm: (alarm) =>
-        told({ kind: 'disarm', what: `${alarm.type} ${alarm.memberId}` }, () => admin.disarm(alarm)),
-      compact: (revision, ms) => told({ kind: 'compact', what: revision }, () => admin.compact(revision, ms)),
-      defragment: (ms) => told({ kind: 'defragment', what: admin.endpoint }, () => admin.defragment(ms)),
+        reportAndCall({ kind: 'disarm', what: `${alarm.type} ${alarm.memberId}` }, () => admin.disarm(alarm)),
+      compact: (revision, ms) =>
+        reportAndCall({ kind: 'compact', what: revision }, () => admin.compact(revision, ms)),
+      defragment: (ms) =>
+        reportAndCall({ kind: 'defragment', what: admin.endpoint }, () => admin.defragment(ms)),
       delete: (key) =>
         key.startsWith(ownKeyPrefix)
           ? admin.delete(key)
-          : told({ kind: 'deleteKey', what: key }, () => admin.delete(key)),
+          : reportAndCall({ kind: 'deleteKey', what: key }, () => admin.delete(key)),
     };
   }
 

@@ -11,7 +11,7 @@ export interface Listening {
   readonly peerView: () => PeerView;
 }
 
-export interface PeersOutside {
+export interface PeersEnvironment {
   readonly node: string;
   readonly process: SimProcess;
   readonly clock: SimClock;
@@ -20,7 +20,7 @@ export interface PeersOutside {
   readonly listening: (node: string) => Listening | 'refused' | 'noPower';
 }
 
-export function simPeers({ node, process, clock, network, listening }: PeersOutside): AgentHost['peers'] {
+export function simPeers({ node, process, clock, network, listening }: PeersEnvironment): AgentHost['peers'] {
   return {
     view: (peer, _self, deadlineMs) =>
       process.answer(({ resolve, reject }) => {

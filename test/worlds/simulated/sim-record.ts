@@ -117,7 +117,7 @@ export function restored(
     token,
     clusterId: clusterIdOf(first.map(({ memberId }) => memberId as MemberId)),
     members,
-    previous: [formerOf(before), ...before.previous],
+    previous: [previousClusterOf(before), ...before.previous],
     underWay: operation,
   };
 }
@@ -129,7 +129,7 @@ export function undone(
   operation: Extract<ClusterOperation, { kind: 'undo' }>,
   generation: number,
 ): SimRecord {
-  const known = [formerOf(before), ...before.previous, ...former.previous];
+  const known = [previousClusterOf(before), ...before.previous, ...former.previous];
   const previous = known.filter(
     ({ clusterId }, at) =>
       clusterId !== former.clusterId && known.findIndex((each) => each.clusterId === clusterId) === at,
@@ -137,6 +137,6 @@ export function undone(
   return { ...former, generation, previous, underWay: operation };
 }
 
-function formerOf({ bootstrapId, clusterId }: SimRecord): PreviousCluster {
+function previousClusterOf({ bootstrapId, clusterId }: SimRecord): PreviousCluster {
   return { bootstrapId, clusterId };
 }

@@ -26,7 +26,7 @@ import { SimProcess } from './sim-process.js';
 
 export type ServiceFlavour = 'systemd' | 'process';
 
-export interface ServiceOutside {
+export interface ServiceEnvironment {
   readonly node: string;
   readonly flavour: ServiceFlavour;
   readonly clock: SimClock;
@@ -62,7 +62,7 @@ interface Run {
 /** The same values as in the systemd drop-in and the supervisor. */
 const firstRestartMs = 100;
 const restartMsMax = 60_000;
-const wellAfterMs = 60_000;
+const stableAfterMs = 60_000;
 const startLimit = { withinMs: 60_000, starts: 3 };
 /** The time for fork, exec and the service manager's own latency. */
 const spawnMs = 5;
@@ -82,7 +82,7 @@ export class SimService {
   readonly #listeners = new Set<() => void>();
   readonly #system: SimProcess;
 
-  constructor(private readonly outside: ServiceOutside) {
+  constructor(private readonly outside: ServiceEnvironment) {
     this.#system = new SimProcess(`${outside.node}/init`);
   }
 
@@ -120,7 +120,7 @@ export class SimService {
       });
     // As on a real host, the agent does not see immediately that a running etcd was asked to stop.
     let seen: { readonly state: ServiceState; readonly atMs: number; readonly run: Run } | undefined;
-    const glance = () => {
+    const observeFromCache = () => {
       const atMs = this.outside.clock.nowMs;
       if (seen !== undefined && seen.run === this.#run && atMs - seen.atMs <= observationAgeMsMax)
         return seen.state;
@@ -137,7 +137,7 @@ export class SimService {
       kind: flavour,
       describe: () => ({ manager: flavour, name: 'etcd.service', logCommand: 'journalctl -u etcd' }),
       observe: () => ask(observe),
-      observeCached: () => ask(glance),
+      observeCached: () => ask(observeFromCache),
       install: (unit) =>
         ask(() => {
           const changed = JSON.stringify(unit) !== JSON.stringify(this.#unit);
@@ -199,22 +199,22 @@ export class SimService {
     }
     run.stopping = true;
     this.#change();
-    let told = false;
-    const tell = () => {
-      if (told) return;
-      told = true;
+    let isFinished = false;
+    const finishOnce = () => {
+      if (isFinished) return;
+      isFinished = true;
       then();
     };
     const kill = () => {
       if (run.process.running) run.process.kill();
-      this.outside.clock.after(1, tell);
+      this.outside.clock.after(1, finishOnce);
     };
     if (deadlineMs <= 0) kill();
     else {
       const late = this.outside.clock.after(deadlineMs, kill);
       void run.process.stop().then(() => {
         late();
-        this.outside.clock.after(1, tell);
+        this.outside.clock.after(1, finishOnce);
       });
     }
   }
@@ -375,7 +375,7 @@ export class SimService {
     const { clock, flavour } = this.outside;
     if (flavour === 'systemd' && run.stopping) this.#writeStopMark(this.#unit!);
     if (flavour === 'systemd' && (run.stopping || endedByItself(cause))) this.#endClearance();
-    if (clock.nowMs - run.startedMs >= wellAfterMs) this.#failures = 0;
+    if (clock.nowMs - run.startedMs >= stableAfterMs) this.#failures = 0;
     if (run.stopping) this.#become({ kind: 'stopped', result: this.#stoppedResult() });
     else if (flavour === 'process' && this.#agent === undefined)
       this.#become({ kind: 'stopped', result: 'ended while nobody watched' });
@@ -408,8 +408,8 @@ export class SimService {
 
   /** Models the drop-in's ExecStopPost. */
   #endClearance(): void {
-    const clearance = this.#unit?.diskVerifiedFile;
-    if (clearance !== undefined) this.outside.disk.unlink(clearance);
+    const verifiedFile = this.#unit?.diskVerifiedFile;
+    if (verifiedFile !== undefined) this.outside.disk.unlink(verifiedFile);
   }
 
   /** Models `afterStopScript`. The WAL mark in the suspended file is checked at the next start. */

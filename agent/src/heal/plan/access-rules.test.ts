@@ -7,7 +7,7 @@ import { cluster, journal, observed, stopped, wiped } from './testdata/observed-
 import { stepOf, waits } from './testdata/plan-assertions.js';
 
 const access = { kind: 'refused', user: 'etcd', why: 'it may not read' } as const;
-const rulesOf = (seen: ObservedState) => planHeal(seen).waiting.map(({ rule }) => rule);
+const rulesOf = (state: ObservedState) => planHeal(state).waiting.map(({ rule }) => rule);
 
 describe('while etcd denies the agent access', () => {
   it('accessDenied is reported even if all members are healthy', () => {
@@ -24,13 +24,13 @@ describe('while etcd denies the agent access', () => {
 
   it('a repair in progress does not remove, add or promote a member', () => {
     const gone = cluster([0, 1], [0, 1]);
-    for (const seen of [
+    for (const state of [
       wiped({ journal: journal() }),
       wiped({ journal: journal(), cluster: gone }),
       observed({ durations: { ownLearner: 600_000 }, own: { ...observed().own, isLearner: true } as never }),
     ]) {
-      expect(stepOf(seen)).toBeDefined();
-      waits({ ...seen, access }, /denies access.*user etcd/);
+      expect(stepOf(state)).toBeDefined();
+      waits({ ...state, access }, /denies access.*user etcd/);
     }
   });
 

@@ -38,7 +38,7 @@ describe('a problem that is reported but not repaired', () => {
 
 describe('an orphaned entry', () => {
   const orphan = member(8, { name: '', started: false, role: 'learner', node: 'etcd8' });
-  const seen = (node: string, ms: number) =>
+  const state = (node: string, ms: number) =>
     observed({
       me: me({ node }),
       durations: { [`orphan:${id(8)}`]: ms },
@@ -46,8 +46,8 @@ describe('an orphaned entry', () => {
     });
 
   it('is removed after 15 minutes by the agent of the first healthy voter in name order', () => {
-    waits(seen('etcd0', 60_000), /removed after 15 min/);
-    expect(stepOf(seen('etcd0', 901_000))).toEqual({ kind: 'removeOrphan', id: id(8) });
-    expect(stepOf(seen('etcd2', 901_000))).toBeUndefined();
+    waits(state('etcd0', 60_000), /removed after 15 min/);
+    expect(stepOf(state('etcd0', 901_000))).toEqual({ kind: 'removeOrphan', id: id(8) });
+    expect(stepOf(state('etcd2', 901_000))).toBeUndefined();
   });
 });

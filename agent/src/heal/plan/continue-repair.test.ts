@@ -57,11 +57,11 @@ describe('a repair in progress', () => {
 
   it('restarts an etcd with intact data if healing is paused after the stop', () => {
     const pause = { until: '2026-11-25T13:00:00Z', reason: 'r', by: 'b' };
-    const whole = { pause, data: data({}), journal: journal({ rule: 'replaceMember' }) };
-    expect(stepOf(repairing({ ...whole, stalledMs: 20_000 }))).toEqual({ kind: 'checkDisk' });
-    waits(repairing({ ...whole, stalledMs: 1_000 }), /paused/);
+    const intact = { pause, data: data({}), journal: journal({ rule: 'replaceMember' }) };
+    expect(stepOf(repairing({ ...intact, stalledMs: 20_000 }))).toEqual({ kind: 'checkDisk' });
+    waits(repairing({ ...intact, stalledMs: 1_000 }), /paused/);
     const files = { kind: 'damaged', which: ['etcd.conf'] } as const;
-    expect(stepOf(repairing({ ...whole, files, stalledMs: 20_000 }))).toEqual({ kind: 'restoreFiles' });
+    expect(stepOf(repairing({ ...intact, files, stalledMs: 20_000 }))).toEqual({ kind: 'restoreFiles' });
   });
 
   it("waits if the host no longer has the node's address, because it may be a clone", () => {
@@ -114,17 +114,17 @@ describe('a repair in progress', () => {
   it.each([undefined, id(8)])(
     'is abandoned if the member was replaced manually (entry added by the repair: %s)',
     (newId) => {
-      const byHand = member(9, { node: 'etcd2', peerURLs: ['https://10.0.0.2:2380'] });
+      const manualMember = member(9, { node: 'etcd2', peerURLs: ['https://10.0.0.2:2380'] });
       const change = {
         journal: journal({ stage: 'added', ...(newId === undefined ? {} : { newId }) }),
         data: data({
           wal: { kind: 'present', clusterId: me({}).clusterId, memberId: id(9) },
           dir: { dev: 1, ino: 99 },
         }),
-        cluster: cluster([0, 1], [0, 1], { members: [member(0), member(1), byHand] }),
+        cluster: cluster([0, 1], [0, 1], { members: [member(0), member(1), manualMember] }),
       };
       expect(stepOf(repairing(change))).toEqual({ kind: 'abandonRepair' });
-      const elsewhere = { ...byHand, peerURLs: ['https://10.0.0.9:2380'] };
+      const elsewhere = { ...manualMember, peerURLs: ['https://10.0.0.9:2380'] };
       const others = cluster([0, 1], [0, 1], { members: [member(0), member(1), elsewhere] });
       expect(stepOf(repairing({ ...change, cluster: others }))).not.toEqual({ kind: 'abandonRepair' });
     },
@@ -178,8 +178,8 @@ describe('a repair in progress', () => {
       node: 'etcd2',
       peerURLs: ['https://10.0.0.2:2380'],
     });
-    const seen = cluster([0, 1], [0, 1], { members: [member(0), member(1), own] });
-    expect(stepOf(repairing({ cluster: seen }))).toEqual({ kind: 'adoptEntry', id: id(9) });
+    const state = cluster([0, 1], [0, 1], { members: [member(0), member(1), own] });
+    expect(stepOf(repairing({ cluster: state }))).toEqual({ kind: 'adoptEntry', id: id(9) });
   });
 
   describe('after the new member entry is added', () => {
@@ -218,9 +218,13 @@ describe('a repair in progress', () => {
     });
 
     it('stops etcd and quarantines its data if it started with another member ID', () => {
-      const strange = data({ wal: { kind: 'present', clusterId: observed().me.clusterId, memberId: id(2) } });
-      expect(stepOf(joining({ data: strange, service: observed().service }))).toEqual({ kind: 'stopEtcd' });
-      expect(stepOf(joining({ data: strange }))).toEqual({ kind: 'quarantineData' });
+      const otherMemberData = data({
+        wal: { kind: 'present', clusterId: observed().me.clusterId, memberId: id(2) },
+      });
+      expect(stepOf(joining({ data: otherMemberData, service: observed().service }))).toEqual({
+        kind: 'stopEtcd',
+      });
+      expect(stepOf(joining({ data: otherMemberData }))).toEqual({ kind: 'quarantineData' });
     });
 
     it('promotes the learner once it responds, and finishes once it serves a read', () => {

@@ -6,7 +6,7 @@ import { planHeal } from './plan-heal.js';
 import { cluster, id, member, observed } from './testdata/observed-states.js';
 import { data, waits } from './testdata/plan-assertions.js';
 
-const stepOf = (seen: ObservedState) => planHeal(seen).decision?.step;
+const stepOf = (state: ObservedState) => planHeal(state).decision?.step;
 
 describe('a start request from the host during a pause', () => {
   const pause = { until: '2026-11-25T13:00:00Z', reason: 'r', by: 'b' };
@@ -45,11 +45,11 @@ describe('a member added manually during a pause', () => {
   it('is adopted as soon as the host requests its start', () => {
     const pause = { until: '2026-11-25T13:00:00Z', reason: 'r', by: 'b' };
     const service = { ...observed().service, kind: 'conditionFailed', detail: '', forMs: 1_000 } as const;
-    const byHand = member(7, { peerURLs: ['https://10.0.0.2:2380'], node: 'etcd2' });
-    const seen = cluster([0, 1], [0, 1], { members: [member(0), member(1), byHand] });
+    const manualMember = member(7, { peerURLs: ['https://10.0.0.2:2380'], node: 'etcd2' });
+    const state = cluster([0, 1], [0, 1], { members: [member(0), member(1), manualMember] });
     const wal = { kind: 'present', clusterId: observed().me.clusterId, memberId: id(7) } as const;
     const own = { kind: 'notAsked' } as const;
-    const asked = { pause, service, own, cluster: seen, data: data({ wal }) };
+    const asked = { pause, service, own, cluster: state, data: data({ wal }) };
     expect(stepOf(observed(asked))).toEqual({ kind: 'adoptMember', id: id(7) });
   });
 });

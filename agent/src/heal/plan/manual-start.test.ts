@@ -4,7 +4,7 @@ import type { ObservedState } from './observed-state.js';
 import { planHeal } from './plan-heal.js';
 import { journal, observed, stopped } from './testdata/observed-states.js';
 
-const byHand = { kind: 'inactive', stoppedCleanly: true, forMs: 1_000 } as const;
+const manualStop = { kind: 'inactive', stoppedCleanly: true, forMs: 1_000 } as const;
 
 test.each<[string, boolean, Partial<ObservedState>]>([
   ['nothing else is wrong', false, {}],
@@ -12,14 +12,14 @@ test.each<[string, boolean, Partial<ObservedState>]>([
   ['the node is fenced', true, { fencedBy: 99 }],
   ['the host may be a clone', true, { me: { ...observed().me, addressHere: false } }],
 ])('after a manual stop, if %s, a start needs the agent: %s', (_what, expected, change) => {
-  const state = observed({ ...stopped(byHand), ...change });
+  const state = observed({ ...stopped(manualStop), ...change });
   expect(forbidsManualStart(state, planHeal(state))).toBe(expected);
 });
 
 test("the agent's own stop is reported only if it lasts, and not as a manual stop", () => {
-  const brief = observed(stopped({ ...byHand, isStopPlanned: true }));
+  const brief = observed(stopped({ ...manualStop, isStopPlanned: true }));
   expect(isBriefPlannedStop(brief, planHeal(brief))).toBe(true);
-  const lasting = observed(stopped({ ...byHand, isStopPlanned: true, forMs: 20_000 }));
+  const lasting = observed(stopped({ ...manualStop, isStopPlanned: true, forMs: 20_000 }));
   expect(isBriefPlannedStop(lasting, planHeal(lasting))).toBe(false);
   expect(planHeal(lasting).waiting).toMatchObject([{ reason: expect.stringContaining('planned operation') }]);
 });

@@ -37,9 +37,9 @@ describe('a cluster-wide operation', () => {
   };
 
   it('blocks every rule and names the command that resumes it', () => {
-    for (const seen of [observed(), wiped(), observed({ ...stopped(), journal: journal() })])
+    for (const state of [observed(), wiped(), observed({ ...stopped(), journal: journal() })])
       waits(
-        { ...seen, me: me({ underOperation }) },
+        { ...state, me: me({ underOperation }) },
         /operation: .*operation 0c3f.*coordinator restore --resume/,
       );
   });
@@ -52,7 +52,7 @@ describe('a cluster-wide operation', () => {
 
 describe('data from a cluster that the spec lists as previous', () => {
   const former = 'f000000000000000' as ObservedState['me']['clusterId'];
-  const away = (change: Partial<ObservedState> = {}) =>
+  const withPreviousData = (change: Partial<ObservedState> = {}) =>
     observed({
       ...stopped({ kind: 'inactive', detail: '' }),
       me: me({ former: [former], memberId: id(7) }),
@@ -68,24 +68,27 @@ describe('data from a cluster that the spec lists as previous', () => {
   it('causes etcd to be stopped, even during a pause', () => {
     const pause = { until: '2026-11-26T12:00:00Z', reason: 'night', by: 'ann' };
     const running = { service: observed().service, own: observed().own };
-    expect(stepOf(away(running))).toEqual({ kind: 'stopEtcd' });
-    expect(stepOf(away({ ...running, pause }))).toEqual({ kind: 'stopEtcd' });
+    expect(stepOf(withPreviousData(running))).toEqual({ kind: 'stopEtcd' });
+    expect(stepOf(withPreviousData({ ...running, pause }))).toEqual({ kind: 'stopEtcd' });
   });
 
   it('triggers a normal repair, subject to the usual guards', () => {
-    expect(stepOf(away())).toEqual({ kind: 'beginRepair', oldId: id(7) });
-    waits(away({ watchedMs: 0 }), /rejoinFormer: .*watched/);
+    expect(stepOf(withPreviousData())).toEqual({ kind: 'beginRepair', oldId: id(7) });
+    waits(withPreviousData({ watchedMs: 0 }), /rejoinFormer: .*watched/);
     waits(
-      away({ cluster: { kind: 'unknown', why: 'no answer', answering: 0 } }),
+      withPreviousData({ cluster: { kind: 'unknown', why: 'no answer', answering: 0 } }),
       /rejoinFormer: .*no answer/,
     );
   });
 
   it('is quarantined by the repair, which then adds a new member', () => {
     const begun = journal({ rule: 'rejoinFormer', oldId: id(7) });
-    expect(stepOf(away({ journal: begun }))).toEqual({ kind: 'quarantineData' });
+    expect(stepOf(withPreviousData({ journal: begun }))).toEqual({ kind: 'quarantineData' });
     const gone = data({ kind: 'missing', content: false, dir: undefined, wal: { kind: 'none' } });
-    expect(stepOf(away({ journal: begun, data: gone }))).toEqual({ kind: 'addMember', role: 'learner' });
+    expect(stepOf(withPreviousData({ journal: begun, data: gone }))).toEqual({
+      kind: 'addMember',
+      role: 'learner',
+    });
   });
 
   it('triggers a repair if the member started empty while its peers switched clusters', () => {
@@ -97,7 +100,7 @@ describe('data from a cluster that the spec lists as previous', () => {
   });
 
   it('is left untouched if the spec lists only other clusters', () => {
-    const other = away({ me: me({ former: ['e000000000000000' as typeof former] }) });
+    const other = withPreviousData({ me: me({ former: ['e000000000000000' as typeof former] }) });
     waits(other, /foreignData: /);
     waits(
       { ...other, journal: journal({ rule: 'rejoinFormer', oldId: id(7) }) },

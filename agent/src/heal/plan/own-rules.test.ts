@@ -95,7 +95,7 @@ describe('a stopped etcd with intact data', () => {
   });
 
   describe('when only some other agents respond', () => {
-    const some = (
+    const withSomePeers = (
       held: ObservedState['durations'],
       peers: ObservedState['peers'],
       change: Partial<ObservedState> = {},
@@ -104,31 +104,33 @@ describe('a stopped etcd with intact data', () => {
 
     it('waits one minute if it could have formed a quorum with the unreachable nodes', () => {
       waits(
-        some({ unasked: 59_000, someUnasked: 59_000 }, one),
+        withSomePeers({ unasked: 59_000, someUnasked: 59_000 }, one),
         /waiting for etcd0, which.*starts anyway in 1 s/,
       );
-      expect(planHeal(some({ unasked: 60_000, someUnasked: 60_000 }, one)).decision).toMatchObject({
+      expect(planHeal(withSomePeers({ unasked: 60_000, someUnasked: 60_000 }, one)).decision).toMatchObject({
         step: { kind: 'startEtcd' },
         why: expect.stringContaining('etcd0 could not be reached for 60 s'),
       });
     });
 
     it('waits one minute from the first response, and at most five minutes in total', () => {
-      waits(some({ unasked: 240_000, someUnasked: 1_000 }, one), /anyway in 59 s/);
-      waits(some({ unasked: 299_000, someUnasked: 1_000 }, one), /anyway in 1 s/);
-      expect(stepOf(some({ unasked: 300_000, someUnasked: 1_000 }, one))).toEqual({ kind: 'startEtcd' });
+      waits(withSomePeers({ unasked: 240_000, someUnasked: 1_000 }, one), /anyway in 59 s/);
+      waits(withSomePeers({ unasked: 299_000, someUnasked: 1_000 }, one), /anyway in 1 s/);
+      expect(stepOf(withSomePeers({ unasked: 300_000, someUnasked: 1_000 }, one))).toEqual({
+        kind: 'startEtcd',
+      });
     });
 
     it('is started immediately if it cannot have formed a quorum with the unreachable nodes', () => {
-      expect(stepOf(some({}, [peer(0), peer(1)]))).toEqual({ kind: 'startEtcd' });
+      expect(stepOf(withSomePeers({}, [peer(0), peer(1)]))).toEqual({ kind: 'startEtcd' });
       const three = [peer(0), peer(1), peer(3), silent(4)];
-      expect(stepOf(some({}, three))).toEqual({ kind: 'startEtcd' });
-      waits(some({}, [peer(0), peer(1), silent(3), silent(4)]), /waiting for etcd3, etcd4, which/);
+      expect(stepOf(withSomePeers({}, three))).toEqual({ kind: 'startEtcd' });
+      waits(withSomePeers({}, [peer(0), peer(1), silent(3), silent(4)]), /waiting for etcd3, etcd4, which/);
     });
 
     it('does not wait for permanently removed nodes', () => {
       const removed = { ...observed().me, unwanted: ['etcd0'] };
-      expect(stepOf(some({}, one, { me: removed }))).toEqual({ kind: 'startEtcd' });
+      expect(stepOf(withSomePeers({}, one, { me: removed }))).toEqual({ kind: 'startEtcd' });
     });
   });
 
@@ -208,11 +210,11 @@ describe('a stopped etcd with intact data', () => {
   });
 
   it('is adopted if the data belongs to a manually added member of this node', () => {
-    const byHand = cluster([0, 1], [0, 1], {
+    const withManualMember = cluster([0, 1], [0, 1], {
       members: [member(0), member(1), member(7, { peerURLs: ['https://10.0.0.2:2380'], node: 'etcd2' })],
     });
     const wal = { kind: 'present', clusterId: observed().me.clusterId, memberId: id(7) } as const;
-    expect(stepOf(observed({ ...stopped(), cluster: byHand, data: data({ wal }) }))).toEqual({
+    expect(stepOf(observed({ ...stopped(), cluster: withManualMember, data: data({ wal }) }))).toEqual({
       kind: 'adoptMember',
       id: id(7),
     });
@@ -221,29 +223,29 @@ describe('a stopped etcd with intact data', () => {
 
 describe('a crash-looping etcd', () => {
   const ends = (corruptInARow: number, code: string) => ({ corruptInARow, code, text: `panic: ${code}` });
-  const dying = stopped({ kind: 'restarting' });
+  const crashLooping = stopped({ kind: 'restarting' });
 
   it('is replaced after three exits with a data corruption error', () => {
-    waits(observed({ ...dying, exits: ends(2, 'walCrc') }), /2 of 3 attempts to start/);
-    expect(stepOf(observed({ ...dying, exits: ends(3, 'walCrc') }))).toEqual({
+    waits(observed({ ...crashLooping, exits: ends(2, 'walCrc') }), /2 of 3 attempts to start/);
+    expect(stepOf(observed({ ...crashLooping, exits: ends(3, 'walCrc') }))).toEqual({
       kind: 'beginRepair',
       oldId: id(2),
     });
   });
 
   it('is replaced after unrecognized errors if inspection finds its files damaged', () => {
-    expect(planHeal(observed({ ...dying, exits: ends(3, 'foundDamaged') })).decision).toMatchObject({
+    expect(planHeal(observed({ ...crashLooping, exits: ends(3, 'foundDamaged') })).decision).toMatchObject({
       rule: 'rejoinCorrupt',
       why: expect.stringContaining('unrecognized error'),
     });
   });
 
   it('is replaced immediately after a tocommit panic, which indicates a lost raft log', () => {
-    expect(stepOf(observed({ ...dying, exits: ends(1, 'tocommit') }))?.kind).toBe('beginRepair');
+    expect(stepOf(observed({ ...crashLooping, exits: ends(1, 'tocommit') }))?.kind).toBe('beginRepair');
   });
 
   it('is not replaced if it exits for another reason', () => {
-    expect(planHeal(observed({ ...dying, exits: ends(0, '') })).decision).toBeUndefined();
+    expect(planHeal(observed({ ...crashLooping, exits: ends(0, '') })).decision).toBeUndefined();
   });
 });
 
@@ -338,7 +340,7 @@ describe('an etcd that keeps crashing for a reason unrelated to its data', () =>
       crashes: { inARow: 4, notStarted: undefined, againInMs: 8_000 },
       ...change,
     });
-  const waitOf = (seen: ObservedState) => planHeal(seen).waiting.find(({ rule }) => rule === 'etcdCrashes');
+  const waitOf = (state: ObservedState) => planHeal(state).waiting.find(({ rule }) => rule === 'etcdCrashes');
 
   it.each([
     ['noSpace', 'diskFull', 'write: no space left on device'],

@@ -5,8 +5,8 @@ import { id, journal, observed, peer, silent } from './testdata/observed-states.
 const hourMs = 3_600_000;
 const statuses = (version: string, dbSizeBytes = 20_480) =>
   [0, 1, 2].map((at) => ({ memberId: id(at), version: at === 2 ? '3.5.30' : version, dbSizeBytes }));
-const due = (change: Partial<ComparedMembers>, sinceMs: number, told = statuses('3.5.30')) =>
-  pairToCompare(observed(change), told, sinceMs);
+const due = (change: Partial<ComparedMembers>, sinceMs: number, memberStatuses = statuses('3.5.30')) =>
+  pairToCompare(observed(change), memberStatuses, sinceMs);
 
 describe("without an alarm, the local member's keys", () => {
   it('are compared once with those of the most recently started member', () => {

@@ -139,54 +139,54 @@ const observedStates: fc.Arbitrary<ObservedState> = fc
     ),
     stalledMs: ms,
   })
-  .map((seen) => {
+  .map((state) => {
     const base = observed();
     return observed({
-      cluster: seen.known ?? { kind: 'unknown', why: 'no leader', answering: 1 },
-      service: { ...base.service, kind: seen.kind },
+      cluster: state.known ?? { kind: 'unknown', why: 'no leader', answering: 1 },
+      service: { ...base.service, kind: state.kind },
       data: {
         ...base.data,
-        wal: seen.wal,
-        content: seen.content,
-        begun: seen.begun,
-        begunHere: seen.begun,
-        fileSystem: seen.fileSystem,
+        wal: state.wal,
+        content: state.content,
+        begun: state.begun,
+        begunHere: state.begun,
+        fileSystem: state.fileSystem,
       },
-      journal: seen.journal,
-      pause: seen.paused ? { until: '2026-11-25T13:00:00Z', reason: 'r', by: 'b' } : undefined,
+      journal: state.journal,
+      pause: state.paused ? { until: '2026-11-25T13:00:00Z', reason: 'r', by: 'b' } : undefined,
       disk:
-        seen.behind === undefined
+        state.behind === undefined
           ? { kind: 'notChecked' }
           : {
               kind: 'checked',
               position: { term: '1', index: '1' },
               why: '',
               remembered: undefined,
-              behind: seen.behind,
+              behind: state.behind,
               forMs: 1,
             },
-      own: seen.answers
-        ? ({ ...base.own, leader: seen.leads ? id(2) : id(0), memberId: id(2) } as ObservedState['own'])
+      own: state.answers
+        ? ({ ...base.own, leader: state.leads ? id(2) : id(0), memberId: id(2) } as ObservedState['own'])
         : { kind: 'silent', why: 'x' },
       me: {
         ...base.me,
-        learners: seen.learners,
-        unwanted: seen.unwanted.map((node) => `etcd${node}`),
-        addNeeds: seen.quorumAdds ? 'quorum' : 'everyVoter',
-        replaces: seen.replaces ? id(2) : undefined,
-        memberId: seen.journal?.newId === undefined ? id(2) : id(9),
+        learners: state.learners,
+        unwanted: state.unwanted.map((node) => `etcd${node}`),
+        addNeeds: state.quorumAdds ? 'quorum' : 'everyVoter',
+        replaces: state.replaces ? id(2) : undefined,
+        memberId: state.journal?.newId === undefined ? id(2) : id(9),
       },
-      durations: Object.fromEntries(Object.entries(seen.held).filter(([, value]) => value > 0)),
-      exits: { corruptInARow: seen.ends, code: seen.ends > 0 ? 'walCrc' : '', text: '' },
-      hashes: seen.differs ? { kind: 'differ', others: [id(2)], agreeing: 2 } : { kind: 'notAsked' },
-      order: seen.order ? { by: 'ann' } : undefined,
-      peers: seen.others.map((node) => (seen.silent.includes(node) ? silent(node) : peer(node))),
-      stalledMs: seen.stalledMs,
+      durations: Object.fromEntries(Object.entries(state.held).filter(([, value]) => value > 0)),
+      exits: { corruptInARow: state.ends, code: state.ends > 0 ? 'walCrc' : '', text: '' },
+      hashes: state.differs ? { kind: 'differ', others: [id(2)], agreeing: 2 } : { kind: 'notAsked' },
+      order: state.order ? { by: 'ann' } : undefined,
+      peers: state.others.map((node) => (state.silent.includes(node) ? silent(node) : peer(node))),
+      stalledMs: state.stalledMs,
     });
   });
 
 /** Additional blockers from the host, an operator or the cluster that `observedStates` does not generate. */
-const hindrances: readonly ((seen: ObservedState) => Partial<ObservedState>)[] = [
+const blockers: readonly ((state: ObservedState) => Partial<ObservedState>)[] = [
   ...Object.keys(crashCauses).map((code) => ({ service }: ObservedState) => ({
     service: { ...service, kind: 'restarting' as const },
     exits: { corruptInARow: 0, code, text: code },
@@ -254,56 +254,56 @@ const hindrances: readonly ((seen: ObservedState) => Partial<ObservedState>)[] =
   }),
 ];
 
-const hindered: fc.Arbitrary<ObservedState> = fc
+const blockedStates: fc.Arbitrary<ObservedState> = fc
   .tuple(
     fc.oneof(observedStates, fc.constantFrom(observed(), observed(stopped()))),
-    fc.subarray([...hindrances], { minLength: 1, maxLength: 2 }),
+    fc.subarray([...blockers], { minLength: 1, maxLength: 2 }),
   )
-  .map(([calm, some]) => {
-    let seen = calm;
-    for (const change of some) seen = { ...seen, ...change(seen) };
-    return seen;
+  .map(([baseState, some]) => {
+    let state = baseState;
+    for (const change of some) state = { ...state, ...change(state) };
+    return state;
   });
 
 /** Sampled states with their planned steps. The seed is fixed so that rare step kinds are always covered. */
-let planned: readonly { readonly seen: ObservedState; readonly step: HealStep }[] | undefined;
+let planned: readonly { readonly state: ObservedState; readonly step: HealStep }[] | undefined;
 function allPlanned() {
-  planned ??= fc.sample(observedStates, { numRuns: 60_000, seed: 20261125 }).flatMap((seen) => {
-    const { decision } = planHeal(seen);
-    return decision === undefined ? [] : [{ seen, step: decision.step }];
+  planned ??= fc.sample(observedStates, { numRuns: 60_000, seed: 20261125 }).flatMap((state) => {
+    const { decision } = planHeal(state);
+    return decision === undefined ? [] : [{ state, step: decision.step }];
   });
   return planned;
 }
 
 /** Asserts a property for every sampled step of the given kind. */
-function always(
+function expectForEveryStep(
   kind: HealStep['kind'],
-  blocks: (seen: ObservedState, step: HealStep & { id?: MemberId }) => boolean,
+  blocks: (state: ObservedState, step: HealStep & { id?: MemberId }) => boolean,
 ): void {
   const found = allPlanned().filter(({ step }) => step.kind === kind);
-  for (const { seen, step } of found) {
-    if (blocks(seen, step as never)) continue;
-    const { journal: repair, data, disk, service, me, cluster: list, peers, durations } = seen;
+  for (const { state, step } of found) {
+    if (blocks(state, step as never)) continue;
+    const { journal: repair, data, disk, service, me, cluster: list, peers, durations } = state;
     const observed = { step, repair, data, disk, service, me: me.memberId, list, peers, held: durations };
     expect.fail(JSON.stringify(observed));
   }
   expect(found.length, `observed states that lead to ${kind}`).toBeGreaterThan(0);
 }
 
-const known = (seen: ObservedState) => seen.cluster as Known;
+const known = (state: ObservedState) => state.cluster as Known;
 
 describe('for every observed state', () => {
   it('planning is deterministic', () => {
     fc.assert(
-      fc.property(observedStates, (seen) => {
-        expect(planHeal(seen)).toEqual(planHeal(structuredClone(seen)));
+      fc.property(observedStates, (state) => {
+        expect(planHeal(state)).toEqual(planHeal(structuredClone(state)));
       }),
     );
   });
 
   it('every wait uses a declared rule or cause name, and every declared name is reachable', () => {
-    const seen = fc
-      .sample(hindered, { numRuns: 15_000, seed: 20261218 })
+    const state = fc
+      .sample(blockedStates, { numRuns: 15_000, seed: 20261218 })
       .flatMap((each) =>
         planHeal(each).waiting.flatMap(({ rule, cause }) => [rule, ...(cause ? [cause] : [])]),
       );
@@ -316,7 +316,7 @@ describe('for every observed state', () => {
     const names = [...waitRules, ...waitCauses].filter(
       (name) => ![...notPlanned, ...maintenance].includes(name),
     );
-    expect([...new Set(seen)].sort()).toEqual([...new Set<string>(names)].sort());
+    expect([...new Set(state)].sort()).toEqual([...new Set<string>(names)].sort());
   });
 
   it('only local, non-destructive steps are planned if the cluster is unreadable', () => {
@@ -324,7 +324,7 @@ describe('for every observed state', () => {
     fc.assert(
       fc.property(
         observedStates,
-        (seen) => seen.cluster.kind === 'known' || local.includes(planHeal(seen).decision?.step.kind),
+        (state) => state.cluster.kind === 'known' || local.includes(planHeal(state).decision?.step.kind),
       ),
       { numRuns: 3_000 },
     );
@@ -332,10 +332,10 @@ describe('for every observed state', () => {
 
   it('during a pause, no repair begins and etcd starts only if the host requests it', () => {
     fc.assert(
-      fc.property(observedStates, (seen) => {
-        if (seen.pause === undefined || seen.journal !== undefined) return true;
-        const kind = planHeal(seen).decision?.step.kind;
-        const { service, disk } = seen;
+      fc.property(observedStates, (state) => {
+        if (state.pause === undefined || state.journal !== undefined) return true;
+        const kind = planHeal(state).decision?.step.kind;
+        const { service, disk } = state;
         if (kind === undefined || kind === 'checkDisk') return true;
         const asked =
           service.kind === 'conditionFailed' || (service.kind === 'inactive' && !service.stoppedCleanly);
@@ -350,47 +350,47 @@ describe('for every observed state', () => {
   it.each(['removeMember', 'takeBack'] as const)(
     '%s preserves quorum and runs only while etcd is stopped',
     (kind) => {
-      always(
+      expectForEveryStep(
         kind,
-        (seen, { id: gone }) =>
-          guardQuorumWithout(known(seen), gone!).ok &&
-          !['active', 'activating', 'restarting'].includes(seen.service.kind),
+        (state, { id: gone }) =>
+          guardQuorumWithout(known(state), gone!).ok &&
+          !['active', 'activating', 'restarting'].includes(state.service.kind),
       );
     },
   );
 
   it("removeMember removes only this node's member", () => {
-    always('removeMember', (seen, { id: gone }) => {
-      const entry = known(seen).members.find((each) => each.id === gone);
+    expectForEveryStep('removeMember', (state, { id: gone }) => {
+      const entry = known(state).members.find((each) => each.id === gone);
       return entry?.node === 'etcd2';
     });
   });
 
   it('addMember requires that the old entry is gone, no other member is joining and quorum exists', () => {
-    always(
+    expectForEveryStep(
       'addMember',
-      (seen) => failing(guardAdd(known(seen), seen, seen.journal!.oldId as MemberId)).length === 0,
+      (state) => failing(guardAdd(known(state), state, state.journal!.oldId as MemberId)).length === 0,
     );
   });
 
   it('data is quarantined only if its member entry is gone and etcd is stopped', () => {
-    always('quarantineData', (seen) => {
-      const gone = !known(seen).members.some(({ id: each }) => each === seen.journal!.oldId);
-      const strange = seen.journal!.newId !== undefined;
+    expectForEveryStep('quarantineData', (state) => {
+      const gone = !known(state).members.some(({ id: each }) => each === state.journal!.oldId);
+      const strange = state.journal!.newId !== undefined;
       return (
         (gone || strange) &&
-        seen.data.fileSystem !== 'other' &&
-        !['active', 'activating', 'restarting'].includes(seen.service.kind)
+        state.data.fileSystem !== 'other' &&
+        !['active', 'activating', 'restarting'].includes(state.service.kind)
       );
     });
   });
 
   it('startJoin runs only without a WAL, for an unstarted entry that every peer lists', () => {
-    always('startJoin', (seen, { id: entry }) => {
-      const { local, members } = known(seen);
+    expectForEveryStep('startJoin', (state, { id: entry }) => {
+      const { local, members } = known(state);
       return (
-        seen.data.wal.kind === 'none' &&
-        !seen.journal!.joining &&
+        state.data.wal.kind === 'none' &&
+        !state.journal!.joining &&
         members.some((each) => each.id === entry && !each.started) &&
         local.length > 0 &&
         local.every(({ ids }) => ids.includes(entry!) && !ids.includes(id(2)))
@@ -399,26 +399,29 @@ describe('for every observed state', () => {
   });
 
   it('etcd starts only on data that belongs to this cluster and member and is not behind', () => {
-    always('startEtcd', (seen) => {
-      const { wal } = seen.data;
-      const mine = wal.kind === 'present' && wal.clusterId === clusterId && wal.memberId === seen.me.memberId;
+    expectForEveryStep('startEtcd', (state) => {
+      const { wal } = state.data;
+      const mine =
+        wal.kind === 'present' && wal.clusterId === clusterId && wal.memberId === state.me.memberId;
       // etcd may try a WAL with an unreadable header if the agent's records show that it belongs to this member.
-      const damaged = wal.kind === 'unreadable' && seen.data.begunHere;
-      return (mine || damaged) && seen.disk.kind === 'checked' && !seen.disk.behind && askedLong(seen);
+      const damaged = wal.kind === 'unreadable' && state.data.begunHere;
+      return (
+        (mine || damaged) && state.disk.kind === 'checked' && !state.disk.behind && hasWaitedForPeers(state)
+      );
     });
   });
 
   it('promotion preserves quorum in the enlarged cluster', () => {
-    always('promote', (seen, { id: learner }) => guardPromote(known(seen), learner!).ok);
+    expectForEveryStep('promote', (state, { id: learner }) => guardPromote(known(state), learner!).ok);
   });
 
   it('a running etcd is restarted only if the other voters have quorum', () => {
-    always('restartEtcd', (seen) => guardQuorumWithout(known(seen), id(2)).ok);
+    expectForEveryStep('restartEtcd', (state) => guardQuorumWithout(known(state), id(2)).ok);
   });
 });
 
 /** Whether every possible quorum with this node includes a peer that responded, or the wait has timed out. */
-function askedLong({ peers, cluster: { kind }, durations, me }: ObservedState): boolean {
+function hasWaitedForPeers({ peers, cluster: { kind }, durations, me }: ObservedState): boolean {
   const others = peers.filter(({ node }) => !me.unwanted.includes(node));
   const up = others.filter((each) => each.kind === 'up').length;
   if (others.length === 0) return true;

@@ -13,12 +13,12 @@ const actMsMax = 4_500;
 const stopMsMax = 2_000;
 
 interface Stop {
-  readonly lookedMs: number;
-  readonly endedMs: number;
+  readonly polledMs: number;
+  readonly finishedMs: number;
 }
 
 /** Generates pseudorandom numbers between 0 and 1 (mulberry32). */
-function drawFrom(seed: number): () => number {
+function seededRandom(seed: number): () => number {
   let state = seed;
   return () => {
     state = (state + 0x6d2b79f5) | 0;
@@ -29,7 +29,7 @@ function drawFrom(seed: number): () => number {
 }
 
 /** Runs one simulation and returns the stops in order of completion. */
-function play(draw: () => number): readonly Stop[] {
+function simulate(random: () => number): readonly Stop[] {
   const events: { readonly atMs: number; readonly run: () => void }[] = [];
   let nowMs = 0;
   const after = (ms: number, run: () => void) => events.push({ atMs: nowMs + ms, run });
@@ -39,39 +39,39 @@ function play(draw: () => number): readonly Stop[] {
   const votes = nodes.map(() => true);
 
   const begin = (node: number) => {
-    const told = new ReportedClaim();
-    const wantsMs = draw() * 15_000;
+    const reportedClaim = new ReportedClaim();
+    const wantsMs = random() * 15_000;
     const round = () => {
       const wants = nowMs >= wantsMs;
-      const etcd = !serves[node] ? 'down' : draw() < 0.1 ? 'unhealthy' : 'healthy';
+      const etcd = !serves[node] ? 'down' : random() < 0.1 ? 'unhealthy' : 'healthy';
       const view = peer(node, { intent: wants ? 'repairing' : 'none', etcd });
       views[node] = view;
-      if (view.kind === 'up') told.report(claimOf(view.view), nowMs);
-      if (wants && serves[node]) observation(told.reported(nowMs));
-      else after(draw() * 1_000, round);
+      if (view.kind === 'up') reportedClaim.report(claimOf(view.view), nowMs);
+      if (wants && serves[node]) observation(reportedClaim.reported(nowMs));
+      else after(random() * 1_000, round);
     };
     const observation = (own: OwnClaim) => {
-      const lookedMs = nowMs;
+      const polledMs = nowMs;
       const seen: PeerFacts[] = [];
       const voters = nodes.filter((each) => votes[each]);
-      const healthy = voters.filter((each) => serves[each] && draw() > 0.1);
+      const healthy = voters.filter((each) => serves[each] && random() > 0.1);
       for (const other of nodes.filter((each) => each !== node))
-        after(draw() * observeMsMax, () => seen.push(views[other]!));
+        after(random() * observeMsMax, () => seen.push(views[other]!));
       after(observeMsMax, () => {
         const me = { ...observed().me, node: `etcd${node}`, memberId: id(node) };
         const { ok } = guardPrecedence({ me, peers: seen, cluster: cluster(voters, healthy) }, own);
-        if (!ok) return after(draw() * 1_000, round);
-        return after(draw() * (actMsMax - observeMsMax) + draw() * stopMsMax, () => {
+        if (!ok) return after(random() * 1_000, round);
+        return after(random() * (actMsMax - observeMsMax) + random() * stopMsMax, () => {
           serves[node] = false;
-          stops.push({ lookedMs, endedMs: nowMs });
-          after(draw() * 1_000, round);
-          after(draw() * 5_000, () => {
+          stops.push({ polledMs, finishedMs: nowMs });
+          after(random() * 1_000, round);
+          after(random() * 5_000, () => {
             votes[node] = false;
           });
         });
       });
     };
-    after(draw() * 1_000, round);
+    after(random() * 1_000, round);
   };
   nodes.forEach(begin);
   while (nowMs < 120_000 && stops.length < nodes.length) {
@@ -86,10 +86,10 @@ function play(draw: () => number): readonly Stop[] {
 it('every agent stops its member, based on a poll that began after the previous stop finished', () => {
   fc.assert(
     fc.property(fc.integer(), (seed) => {
-      const stops = play(drawFrom(seed));
+      const stops = simulate(seededRandom(seed));
       expect(stops.length).toBe(nodes.length);
-      stops.slice(1).forEach(({ lookedMs }, at) => {
-        expect(lookedMs).toBeGreaterThanOrEqual(stops[at]!.endedMs);
+      stops.slice(1).forEach(({ polledMs }, at) => {
+        expect(polledMs).toBeGreaterThanOrEqual(stops[at]!.finishedMs);
       });
     }),
     { numRuns: 1_000 },

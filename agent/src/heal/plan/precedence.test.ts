@@ -14,49 +14,49 @@ const fresh: OwnClaim = { claim: 'ofServing', forMs: 9_999 };
 const repairing = { intent: 'repairing' } as const;
 
 /** Whether etcd1 may stop its member. */
-const turn = (peers: ObservedState['peers'], own = old, known = running) =>
+const mayStop = (peers: ObservedState['peers'], own = old, known = running) =>
   guardPrecedence({ me: { ...observed().me, node: 'etcd1' }, peers, cluster: known }, own).ok;
 
 describe('without a lock', () => {
   it('an agent proceeds immediately if no peer has a claim', () => {
-    expect(turn([peer(0), peer(2)], fresh)).toBe(true);
-    expect(turn([peer(0, { ...repairing, paused: true }), peer(2)], fresh)).toBe(true);
+    expect(mayStop([peer(0), peer(2)], fresh)).toBe(true);
+    expect(mayStop([peer(0, { ...repairing, paused: true }), peer(2)], fresh)).toBe(true);
   });
 
   it('if two agents have claims, the first by name proceeds once its claim has had time to propagate', () => {
-    expect(turn([peer(0, { intent: 'rejoin' }), peer(2)])).toBe(false);
-    expect(turn([peer(0), peer(2, repairing)])).toBe(true);
-    expect(turn([peer(0), peer(2, repairing)], fresh)).toBe(false);
+    expect(mayStop([peer(0, { intent: 'rejoin' }), peer(2)])).toBe(false);
+    expect(mayStop([peer(0), peer(2, repairing)])).toBe(true);
+    expect(mayStop([peer(0), peer(2, repairing)], fresh)).toBe(false);
   });
 
   it('an unhealthy member takes precedence over a serving one, regardless of name', () => {
-    expect(turn([peer(0), peer(2, { ...repairing, etcd: 'unhealthy' })])).toBe(false);
-    expect(turn([peer(0, repairing), peer(2)], { claim: 'ofSilent', forMs: 10_000 })).toBe(true);
-    expect(turn([peer(0, repairing), peer(2)], { claim: 'ofSilent', forMs: 0 })).toBe(false);
+    expect(mayStop([peer(0), peer(2, { ...repairing, etcd: 'unhealthy' })])).toBe(false);
+    expect(mayStop([peer(0, repairing), peer(2)], { claim: 'ofSilent', forMs: 10_000 })).toBe(true);
+    expect(mayStop([peer(0, repairing), peer(2)], { claim: 'ofSilent', forMs: 0 })).toBe(false);
   });
 
   it('a single failed read on either member does not change precedence', () => {
-    expect(turn([peer(0, repairing), peer(2)], old, cluster([0, 1, 2], [0, 2]))).toBe(false);
-    expect(turn([peer(0, repairing), peer(2)], old, cluster([0, 1, 2], [1, 2]))).toBe(false);
+    expect(mayStop([peer(0, repairing), peer(2)], old, cluster([0, 1, 2], [0, 2]))).toBe(false);
+    expect(mayStop([peer(0, repairing), peer(2)], old, cluster([0, 1, 2], [1, 2]))).toBe(false);
   });
 
   it('an agent does not wait for a peer whose member is removed or is rejoining as a learner', () => {
-    expect(turn([peer(0, repairing), peer(2)], fresh, cluster([1, 2], [1, 2]))).toBe(true);
+    expect(mayStop([peer(0, repairing), peer(2)], fresh, cluster([1, 2], [1, 2]))).toBe(true);
     const joining = [member(0, { role: 'learner' }), member(1), member(2)];
-    expect(turn([peer(0, repairing), peer(2)], fresh, { ...running, members: joining })).toBe(true);
+    expect(mayStop([peer(0, repairing), peer(2)], fresh, { ...running, members: joining })).toBe(true);
   });
 
   it('an unreachable or newly started agent blocks others while its etcd is healthy', () => {
     const silent = { node: 'etcd2', kind: 'silent', why: 'timeout', forMs: 9_000 } as const;
-    for (const unheard of [silent, peer(2, { bootstrapId: null })]) {
-      expect(turn([peer(0), unheard])).toBe(false);
-      expect(turn([peer(0), unheard], old, cluster([0, 1, 2], [0, 1]))).toBe(true);
+    for (const unknownPeer of [silent, peer(2, { bootstrapId: null })]) {
+      expect(mayStop([peer(0), unknownPeer])).toBe(false);
+      expect(mayStop([peer(0), unknownPeer], old, cluster([0, 1, 2], [0, 1]))).toBe(true);
     }
   });
 
   it("an operator's restart yields to every claim", () => {
-    expect(turn([peer(0), peer(2, repairing)], noClaim)).toBe(false);
-    expect(turn([peer(0), peer(2)], noClaim)).toBe(true);
+    expect(mayStop([peer(0), peer(2, repairing)], noClaim)).toBe(false);
+    expect(mayStop([peer(0), peer(2)], noClaim)).toBe(true);
   });
 });
 

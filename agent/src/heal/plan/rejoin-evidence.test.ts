@@ -44,9 +44,9 @@ describe('missing data', () => {
   });
 
   it('announces the intent to rejoin but waits while the cluster is unreadable', () => {
-    const seen = wiped({ cluster: { kind: 'unknown', why: 'no leader', answering: 2 } });
-    waits(seen, /no leader/);
-    expect(planHeal(seen).intent).toBe('rejoin');
+    const state = wiped({ cluster: { kind: 'unknown', why: 'no leader', answering: 2 } });
+    waits(state, /no leader/);
+    expect(planHeal(state).intent).toBe('rejoin');
   });
 
   it.each<[string, Partial<ObservedState>, RegExp]>([
@@ -117,7 +117,7 @@ describe('missing data', () => {
   });
 
   it('is not repaired while etcd is stopped manually', () => {
-    const byHand = {
+    const manualStop = {
       kind: 'inactive',
       enabled: 'yes',
       detail: '',
@@ -128,7 +128,7 @@ describe('missing data', () => {
       vainRestarts: 0,
       hasAnswered: false,
     } as const;
-    waits(wiped({ service: byHand }), /stopped manually and its WAL is missing/);
+    waits(wiped({ service: manualStop }), /stopped manually and its WAL is missing/);
   });
 
   it('announces the intent to rejoin during agent startup, but not during a pause', () => {
@@ -183,11 +183,11 @@ describe('a CORRUPT alarm', () => {
     });
 
   it('replaces the local member if only its keys differ from those of a quorum', () => {
-    const seen = alarmed({
+    const state = alarmed({
       hashes: { kind: 'differ', others: [id(2)], agreeing: 2 },
       durations: { hashDiffers: 6_000 },
     });
-    expect(stepOf(seen)).toEqual({ kind: 'beginRepair', oldId: id(2) });
+    expect(stepOf(state)).toEqual({ kind: 'beginRepair', oldId: id(2) });
   });
 
   it.each<[string, ObservedState['hashes']]>([

@@ -41,7 +41,7 @@ const does = (decided: Plan, kind: Step['kind']) => kinds(decided).includes(kind
 const ourWal = ({ dataDir }: Local) => dataDir.kind === 'ours' && dataDir.hasWal;
 
 /** Returns the observations that violate a property. */
-const exceptions = (holds: (local: Local, decided: Plan) => boolean) =>
+const violations = (holds: (local: Local, decided: Plan) => boolean) =>
   planned.filter(({ local, decided }) => !holds(local, decided));
 
 /** Predicts the observation after a step has run. */
@@ -65,12 +65,12 @@ describe('for every observation', () => {
   });
 
   it('etcd.conf is not switched to "existing" unless the member has its own WAL', () => {
-    expect(exceptions((local, decided) => !does(decided, 'flipConf') || ourWal(local))).toEqual([]);
+    expect(violations((local, decided) => !does(decided, 'flipConf') || ourWal(local))).toEqual([]);
   });
 
   it('etcd.conf is switched from "new" to "existing" as soon as the member has its own WAL', () => {
     expect(
-      exceptions(
+      violations(
         (local, decided) =>
           does(decided, 'flipConf') === (local.hasSpec && ourWal(local) && local.confState === 'new'),
       ),
@@ -79,7 +79,7 @@ describe('for every observation', () => {
 
   it('the first-start permit is removed once a WAL exists', () => {
     expect(
-      exceptions(
+      violations(
         (local, decided) =>
           !(local.firstStartPermit && local.dataDir.hasWal) || does(decided, 'removePermit'),
       ),
@@ -88,7 +88,7 @@ describe('for every observation', () => {
 
   it('the first-start permit is removed if etcd is not starting', () => {
     expect(
-      exceptions(
+      violations(
         (local, decided) => !(local.firstStartPermit && !local.etcdMoves) || does(decided, 'removePermit'),
       ),
     ).toEqual([]);
@@ -109,14 +109,14 @@ describe('for every observation', () => {
   });
 
   it('no removal is planned if there is no first-start permit', () => {
-    expect(exceptions((local, decided) => local.firstStartPermit || !does(decided, 'removePermit'))).toEqual(
+    expect(violations((local, decided) => local.firstStartPermit || !does(decided, 'removePermit'))).toEqual(
       [],
     );
   });
 
   it('the stage "begun" is recorded exactly when the member has its own WAL and the stage differs', () => {
     expect(
-      exceptions(
+      violations(
         (local, decided) => does(decided, 'recordBegun') === (ourWal(local) && local.stage !== 'begun'),
       ),
     ).toEqual([]);
@@ -124,7 +124,7 @@ describe('for every observation', () => {
 
   it('a foreign, missing, empty or unknown data directory leads only to removal of the permit', () => {
     expect(
-      exceptions(
+      violations(
         (local, decided) =>
           local.dataDir.kind === 'ours' || kinds(decided).every((kind) => kind === 'removePermit'),
       ),
@@ -134,9 +134,9 @@ describe('for every observation', () => {
   it('the stage is recorded first, then etcd.conf is switched, then the permit is removed', () => {
     const order = ['recordBegun', 'flipConf', 'removePermit'];
     expect(
-      exceptions((_local, decided) => {
-        const places = kinds(decided).map((kind) => order.indexOf(kind));
-        return places.every((place, index) => index === 0 || place > places[index - 1]!);
+      violations((_local, decided) => {
+        const positions = kinds(decided).map((kind) => order.indexOf(kind));
+        return positions.every((position, index) => index === 0 || position > positions[index - 1]!);
       }),
     ).toEqual([]);
   });

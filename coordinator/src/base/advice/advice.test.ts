@@ -131,10 +131,10 @@ describe('advice for a waiting agent', () => {
 
   it('uses the log command that the agent reports, and defaults to journalctl', () => {
     const log = 'tail -n 100 /srv/agent/etcd.log';
-    const says = (evidence: Evidence) =>
+    const firstStep = (evidence: Evidence) =>
       adviceOnWait({ rule: 'etcdCrashes', cause: 'startsFail', evidence }, about)?.next[0];
-    expect(says({ log })).toBe(`check the etcd log on etcd1: ${log}`);
-    expect(says({})).toBe('check the etcd log on etcd1: journalctl -u etcd -n 50');
+    expect(firstStep({ log })).toBe(`check the etcd log on etcd1: ${log}`);
+    expect(firstStep({})).toBe('check the etcd log on etcd1: journalctl -u etcd -n 50');
   });
 });
 

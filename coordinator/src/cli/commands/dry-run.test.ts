@@ -17,7 +17,7 @@ const flags = {
   timeoutMs: 1_000,
 };
 
-async function whileUnderWay(underWay: Partial<ClusterRecord['underWay']>) {
+async function contextWithUnfinished(underWay: Partial<ClusterRecord['underWay']>) {
   const { cluster, record } = await bootstrappedTestCluster();
   const base = { id: randomUUID(), command: 'coordinator restore --resume', nodes: ['n0', 'n1', 'n2'] };
   await cluster.state.writeJson({ ...record, underWay: { ...base, ...underWay } }, 'bootstrap.json');
@@ -29,14 +29,14 @@ async function whileUnderWay(underWay: Partial<ClusterRecord['underWay']>) {
 
 it('restore FILE --dry-run refuses instead of resuming an unfinished restore', async () => {
   const snapshot = { sha256: 'a'.repeat(64), bytes: 1, bumpRevision: 0 };
-  const context = await whileUnderWay({ kind: 'restore', snapshot });
+  const context = await contextWithUnfinished({ kind: 'restore', snapshot });
   await expect(restore(context, { argument: 'a.db' }, flags)).rejects.toMatchObject({
     parts: { exit: 'refused', what: expect.stringContaining('a restore has not finished') },
   });
 });
 
 it('restore undo --dry-run refuses instead of resuming an unfinished rollback', async () => {
-  const context = await whileUnderWay({ kind: 'undo', of: randomUUID() });
+  const context = await contextWithUnfinished({ kind: 'undo', of: randomUUID() });
   await expect(restoreUndo(context, flags)).rejects.toMatchObject({
     parts: { exit: 'refused', what: expect.stringContaining('the rollback of a restore has not finished') },
   });

@@ -9,7 +9,7 @@ import { guardTable, healingTable } from './healing.js';
 
 const now = new Date('2026-01-01T00:10:00.000Z');
 const names = ['n0', 'n1', 'n2'];
-const sight = (change: Partial<Reachability>): Reachability => ({
+const reachabilityOf = (change: Partial<Reachability>): Reachability => ({
   node: 'n2',
   agent: 'up',
   agentForMs: 0,
@@ -18,7 +18,7 @@ const sight = (change: Partial<Reachability>): Reachability => ({
   ...change,
 });
 const others = (change: Partial<Reachability> = {}) =>
-  ['n0', 'n1'].map((name) => peerView(name, { sights: [sight(change)] }));
+  ['n0', 'n1'].map((name) => peerView(name, { sights: [reachabilityOf(change)] }));
 const waiting = [
   {
     rule: 'rejoinDataGone',

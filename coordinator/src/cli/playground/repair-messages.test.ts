@@ -3,24 +3,26 @@ import type { AgentEvent } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
 import { describeRepairEvent } from './repair-messages.js';
 
-const words = (kind: AgentEvent['kind'], message: string) =>
+const messageFor = (kind: AgentEvent['kind'], message: string) =>
   describeRepairEvent({ seq: 1, at: '2026-01-01T00:00:00.000Z', kind, rule: 'rejoinDataGone', message });
 
 it('the decision to repair is reported once, with its reason', () => {
-  expect(words('decided', 'beginRepair: the WAL that was in the data dir is gone')).toBe(
+  expect(messageFor('decided', 'beginRepair: the WAL that was in the data dir is gone')).toBe(
     'replacing the member: the WAL that was in the data dir is gone',
   );
-  expect(words('done', 'beginRepair')).toBeUndefined();
+  expect(messageFor('done', 'beginRepair')).toBeUndefined();
 });
 
 it('a repair step is reported when it completes, not when it is decided', () => {
-  expect(words('decided', 'removeMember: quorum: 2 other voters of 3 healthy, 2 needed')).toBeUndefined();
-  expect(words('done', 'removeMember')).toBe('removed the old member from the cluster');
+  expect(
+    messageFor('decided', 'removeMember: quorum: 2 other voters of 3 healthy, 2 needed'),
+  ).toBeUndefined();
+  expect(messageFor('done', 'removeMember')).toBe('removed the old member from the cluster');
 });
 
 it('failures and waits are reported with their original message', () => {
-  expect(words('failed', 'addMember: unhealthy cluster')).toBe('retrying: addMember: unhealthy cluster');
-  expect(words('waiting', 'stopped by hand: started again in 9 s')).toBe(
+  expect(messageFor('failed', 'addMember: unhealthy cluster')).toBe('retrying: addMember: unhealthy cluster');
+  expect(messageFor('waiting', 'stopped by hand: started again in 9 s')).toBe(
     'waiting: stopped by hand: started again in 9 s',
   );
 });

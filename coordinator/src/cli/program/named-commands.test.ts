@@ -11,7 +11,7 @@ function inDocument(text: string): string[] {
   const code = [...text.matchAll(/`([^`\n]+)`/g), ...text.matchAll(/^ {4,}(\S.*)$/gm)].map(
     (match) => match[1]!,
   );
-  return code.flatMap((piece) => found(piece, /^(?:.*[;&(] *)?$/));
+  return code.flatMap((piece) => findCommands(piece, /^(?:.*[;&(] *)?$/));
 }
 
 /** Finds commands at the start of a string or after a prefix such as `next:`. */
@@ -19,10 +19,10 @@ function inSource(text: string): string[] {
   return text
     .replaceAll(/\$\{(coordinator\(\)|ownCommand)\}/g, 'coordinator')
     .split('\n')
-    .flatMap((line) => found(line, /(?:^|[`'"]|next: |then: |[;:(] ?)$/));
+    .flatMap((line) => findCommands(line, /(?:^|[`'"]|next: |then: |[;:(] ?)$/));
 }
 
-function found(text: string, before: RegExp): string[] {
+function findCommands(text: string, before: RegExp): string[] {
   return [...text.matchAll(commandLinePattern)]
     .filter(({ index }) => before.test(text.slice(0, index)))
     .map(([words]) => words);

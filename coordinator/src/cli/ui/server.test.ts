@@ -5,7 +5,7 @@ import type { LiveDocument } from '../../cluster/live/document.js';
 import { liveSamples } from '../../testing/live-samples.js';
 import { startUiServer, uiLimits } from './server.js';
 
-const patiently = { timeout: 20_000 };
+const longTimeout = { timeout: 20_000 };
 
 async function setUp() {
   const listeners = new Set<(document: LiveDocument) => void>();
@@ -49,7 +49,7 @@ test('the number of streams is limited, and a closed stream unsubscribes', async
   const streams = await Promise.all(Array.from({ length: uiLimits.streamsMax }, () => open('events')));
   expect((await open('events')).statusCode).toBe(503);
   for (const stream of streams) stream.destroy();
-  await vi.waitFor(() => expect(listeners.size).toBe(0), patiently);
+  await vi.waitFor(() => expect(listeners.size).toBe(0), longTimeout);
   expect((await open('events')).statusCode).toBe(200);
 });
 
@@ -57,9 +57,9 @@ test('pipelined streams unsubscribe when their connection closes', async () => {
   const { server, listeners, base, cookie } = await setUp();
   const socket = connect(server.port, '127.0.0.1');
   socket.write(`GET ${base}events HTTP/1.1\r\nHost: localhost\r\nCookie: ${cookie}\r\n\r\n`.repeat(2));
-  await vi.waitFor(() => expect(listeners.size).toBe(2), patiently);
+  await vi.waitFor(() => expect(listeners.size).toBe(2), longTimeout);
   socket.destroy();
-  await vi.waitFor(() => expect(listeners.size).toBe(0), patiently);
+  await vi.waitFor(() => expect(listeners.size).toBe(0), longTimeout);
 });
 
 test('a client that stops reading is disconnected', async () => {
@@ -71,6 +71,6 @@ test('a client that stops reading is disconnected', async () => {
       for (const listener of listeners) listener(large);
       expect(listeners.size).toBe(0);
     },
-    { ...patiently, interval: 5 },
+    { ...longTimeout, interval: 5 },
   );
 });

@@ -80,10 +80,10 @@ describe('following events', () => {
     const log = [event(1), event(2)];
     let isUp = true;
     const printed: NodeEvent[] = [];
-    const remarks: string[] = [];
-    const ended = new AbortController();
-    let looks = 0;
-    const scenes: Record<number, () => void> = {
+    const notices: string[] = [];
+    const controller = new AbortController();
+    let polls = 0;
+    const actionsByPoll: Record<number, () => void> = {
       3: () => log.push(event(3)),
       6: () => {
         isUp = false;
@@ -92,7 +92,7 @@ describe('following events', () => {
       12: () => {
         isUp = true;
       },
-      18: () => ended.abort(),
+      18: () => controller.abort(),
     };
     await followAgents({
       nodeAddresses: three.slice(0, 1),
@@ -109,15 +109,15 @@ describe('following events', () => {
       },
       filter: { limit: 1, sinceMs: undefined },
       emit: (events) => printed.push(...events),
-      notify: (text) => remarks.push(text),
-      signal: ended.signal,
+      notify: (text) => notices.push(text),
+      signal: controller.signal,
       sleep: async () => {
-        looks += 1;
-        scenes[looks]?.();
+        polls += 1;
+        actionsByPoll[polls]?.();
         await new Promise((resolve) => setImmediate(resolve));
       },
     });
     expect(seqs(printed)).toEqual([2, 3, 4]);
-    expect(remarks).toEqual(['n0 is not responding: the link closed', 'n0 is responding again']);
+    expect(notices).toEqual(['n0 is not responding: the link closed', 'n0 is responding again']);
   });
 });

@@ -51,7 +51,7 @@ function goodReport(index: number): NodeReport {
 const good = (): NodeReport[] => nodeAddresses.map((_place, index) => goodReport(index));
 
 /** Applies `change` to the second node's report and returns the warnings and failures. */
-function troubles(
+function problemsWith(
   change: Partial<Omit<NodeReport, 'facts'>> & { facts?: Partial<PreflightFacts> },
   expected?: { bootstrapId: string; etcdVersion: string; completedAt?: string },
 ): Finding[] {
@@ -96,7 +96,7 @@ describe('preflight', () => {
     ['warn', 4_900, 5],
     ['warn', -1_200, 5],
   ] as const)('reports "%s" for a clock offset of %d ms', (result, offsetMs, uncertainMs) => {
-    const [finding, ...more] = troubles({ clock: { offsetMs, uncertainMs } });
+    const [finding, ...more] = problemsWith({ clock: { offsetMs, uncertainMs } });
     expect(more).toEqual([]);
     expect(finding).toMatchObject({ node: 'n1', check: 'clock', result });
     expect(finding!.message).toContain(
@@ -106,11 +106,11 @@ describe('preflight', () => {
   });
 
   it('ignores a clock offset that a slow response makes uncertain', () => {
-    expect(troubles({ clock: { offsetMs: 6_000, uncertainMs: 5_500 } })).toEqual([]);
+    expect(problemsWith({ clock: { offsetMs: 6_000, uncertainMs: 5_500 } })).toEqual([]);
   });
 
   it('fails if etcd is missing, and reports the expected path', () => {
-    const findings = troubles({ facts: { etcd: { kind: 'missing', path: '/opt/etcd' } } });
+    const findings = problemsWith({ facts: { etcd: { kind: 'missing', path: '/opt/etcd' } } });
     expect(findings).toContainEqual({
       node: 'n1',
       check: 'etcd',
@@ -121,7 +121,7 @@ describe('preflight', () => {
   });
 
   it('fails if the etcd binary does not run, and quotes its error', () => {
-    const [finding] = troubles({
+    const [finding] = problemsWith({
       facts: { etcd: { kind: 'broken', path: '/usr/bin/etcd', why: 'Exec format error' } },
     });
     expect(finding).toMatchObject({
@@ -133,7 +133,7 @@ describe('preflight', () => {
   });
 
   it("fails on every node if versions differ, and lists each node's version", () => {
-    const findings = troubles(found('3.5.30'));
+    const findings = problemsWith(found('3.5.30'));
     expect(
       findings.map(({ node, check, result, message }) => `${node} ${check} ${result}: ${message}`),
     ).toEqual([
@@ -159,7 +159,7 @@ describe('preflight', () => {
   });
 
   it('fails if the installed etcd is older than the cluster, and states the minimum version', () => {
-    const findings = troubles({}, { bootstrapId, etcdVersion: '3.6.17' });
+    const findings = problemsWith({}, { bootstrapId, etcdVersion: '3.6.17' });
     expect(findings).toHaveLength(3);
     expect(findings[0]).toMatchObject({
       check: 'etcd-version',
@@ -170,23 +170,23 @@ describe('preflight', () => {
   });
 
   it('accepts an etcd newer than the version recorded at bootstrap', () => {
-    expect(troubles({}, { bootstrapId, etcdVersion: '3.4.23' })).toEqual([]);
+    expect(problemsWith({}, { bootstrapId, etcdVersion: '3.4.23' })).toEqual([]);
   });
 
   it('fails if the installed etcd skips a minor version, before a reboot can start it', () => {
     const running = { bootstrapId, completedAt: '2026-12-01T00:00:00Z' };
-    expect(troubles({}, { ...running, etcdVersion: '3.3.25' })[0]).toMatchObject({
+    expect(problemsWith({}, { ...running, etcdVersion: '3.3.25' })[0]).toMatchObject({
       check: 'etcd-version',
       result: 'fail',
       message: expect.stringMatching(/^3\.5\.16 is installed, but the members run 3\.3\.25/),
       next: expect.stringContaining('install etcd 3.4'),
     });
-    expect(troubles({}, { ...running, etcdVersion: '3.4.23' })).toEqual([]);
+    expect(problemsWith({}, { ...running, etcdVersion: '3.4.23' })).toEqual([]);
   });
 
   it('warns about the remaining members while a running cluster is being upgraded', () => {
     const running = { bootstrapId, etcdVersion: '3.5.16', completedAt: '2026-01-01T00:00:00.000Z' };
-    const findings = troubles(found('3.5.30'), running);
+    const findings = problemsWith(found('3.5.30'), running);
     expect(findings.map(({ node, result, next }) => [node, result, next])).toEqual(
       ['n0', 'n2'].map((node) => [
         node,
@@ -205,7 +205,7 @@ describe('preflight', () => {
         [door]: { kind: 'inUse' },
       } as never;
       const number = door === 'client' ? 2379 : 2380;
-      expect(troubles({ facts: { ports } })).toEqual([
+      expect(problemsWith({ facts: { ports } })).toEqual([
         {
           node: 'n1',
           check: `port-${door}`,
@@ -218,7 +218,7 @@ describe('preflight', () => {
   );
 
   it("fails if the address is not assigned to the host, and lists the host's addresses", () => {
-    const findings = troubles({
+    const findings = problemsWith({
       facts: {
         addresses: ['127.0.0.1', '10.0.0.99'],
         ports: { client: { kind: 'notLocal' }, peer: { kind: 'notLocal' } },
@@ -233,7 +233,7 @@ describe('preflight', () => {
   });
 
   it('fails for a non-empty foreign data directory, and never suggests deleting it', () => {
-    const [finding, ...more] = troubles({
+    const [finding, ...more] = problemsWith({
       facts: { dataDir: { kind: 'foreign', why: 'it holds important.txt, which this agent did not make' } },
     });
     expect(more).toEqual([]);
@@ -248,10 +248,12 @@ describe('preflight', () => {
   it('accepts a data directory only if it belongs to the current bootstrap', () => {
     const dataDir = { kind: 'ours', bootstrapId, wal: { kind: 'none' } } as const;
     const expected = { bootstrapId, etcdVersion: '3.5.16' };
-    expect(troubles({ facts: { dataDir } }, expected)).toEqual([]);
+    expect(problemsWith({ facts: { dataDir } }, expected)).toEqual([]);
     const other = { ...expected, bootstrapId: 'c0ffee00-6b6b-4f4e-9c0f-3a6b0b6f2d11' };
-    expect(troubles({ facts: { dataDir } }, other)).toMatchObject([{ check: 'data-dir', result: 'fail' }]);
-    expect(troubles({ facts: { dataDir } })).toMatchObject([
+    expect(problemsWith({ facts: { dataDir } }, other)).toMatchObject([
+      { check: 'data-dir', result: 'fail' },
+    ]);
+    expect(problemsWith({ facts: { dataDir } })).toMatchObject([
       { check: 'data-dir', result: 'fail', next: expect.stringContaining('use the state directory') },
     ]);
   });
@@ -262,21 +264,23 @@ describe('preflight', () => {
       why: 'nothing on this host restores snapshots',
       next: 'a program',
     } as const;
-    expect(troubles({ facts: { snapshots: lacking } })).toMatchObject([
+    expect(problemsWith({ facts: { snapshots: lacking } })).toMatchObject([
       { node: nodeAddresses[1]!.name, check: 'snapshots', result: 'warn', next: 'a program' },
     ]);
-    expect(troubles({ facts: { snapshots: { kind: 'ready', dir: '/var/backups' } } })).toEqual([]);
+    expect(problemsWith({ facts: { snapshots: { kind: 'ready', dir: '/var/backups' } } })).toEqual([]);
   });
 
   it('fails for a full disk and warns about a small or slow one', () => {
     const disk = (freeBytes: number, fsyncMsMedian = 1) =>
-      troubles({ facts: { disk: { kind: 'measured', freeBytes, fsyncMsMedian, fsyncMsMax: 50 } } });
+      problemsWith({ facts: { disk: { kind: 'measured', freeBytes, fsyncMsMedian, fsyncMsMax: 50 } } });
     expect(disk(10 * 1024 ** 2)).toMatchObject([
       { check: 'disk-free', result: 'fail', next: 'free up disk space for /var/lib/etcd/default.etcd' },
     ]);
     expect(disk(1024 ** 3)).toMatchObject([{ check: 'disk-free', result: 'warn' }]);
     expect(disk(50 * 1024 ** 3, 30)).toMatchObject([{ check: 'disk-fsync', result: 'warn' }]);
-    expect(troubles({ facts: { disk: { kind: 'failed', why: 'no space left on device' } } })).toMatchObject([
+    expect(
+      problemsWith({ facts: { disk: { kind: 'failed', why: 'no space left on device' } } }),
+    ).toMatchObject([
       {
         check: 'disk-free',
         result: 'fail',
@@ -286,13 +290,15 @@ describe('preflight', () => {
     ]);
     // Prefer the agent's advice if its own systemd unit blocks access to the directory.
     const next = 'another dataDir, or on the host: …';
-    expect(troubles({ facts: { disk: { kind: 'failed', why: 'closed', next } } })).toMatchObject([{ next }]);
+    expect(problemsWith({ facts: { disk: { kind: 'failed', why: 'closed', next } } })).toMatchObject([
+      { next },
+    ]);
   });
 
   it('warns about low memory and swap usage', () => {
     const gib = 1024 ** 3;
     const memory = (availableBytes: number, swapUsedBytes = 0) =>
-      troubles({ facts: { memory: { totalBytes: 8 * gib, availableBytes, swapUsedBytes } } });
+      problemsWith({ facts: { memory: { totalBytes: 8 * gib, availableBytes, swapUsedBytes } } });
     expect(memory(gib)).toEqual([]);
     expect(memory(gib, 200 * 1024 ** 2)).toEqual([]);
     expect(memory(gib - 1)).toMatchObject([
@@ -302,11 +308,11 @@ describe('preflight', () => {
       { check: 'memory', result: 'warn', message: expect.stringContaining('1.00 GiB swapped out') },
     ]);
     // Older agents omit this field.
-    expect(troubles({ facts: { memory: undefined } })).toEqual([]);
+    expect(problemsWith({ facts: { memory: undefined } })).toEqual([]);
   });
 
   it('reports low free space in a readable unit', () => {
-    const [finding] = troubles({
+    const [finding] = problemsWith({
       facts: { disk: { kind: 'measured', freeBytes: 10 * 1024 ** 2, fsyncMsMedian: 1, fsyncMsMax: 1 } },
     });
     expect(finding!.message).toBe('10.0 MiB free: etcd needs at least 256 MiB to start');
@@ -320,7 +326,7 @@ describe('preflight', () => {
         ms: 3000,
       },
     ];
-    expect(troubles({ probes })).toEqual([
+    expect(problemsWith({ probes })).toEqual([
       {
         node: 'n1',
         check: 'reach-peer',
@@ -336,7 +342,7 @@ describe('preflight', () => {
       ...probe,
       outcome: { kind: 'reached', sourceAddress: '10.9.9.9' } as const,
     }));
-    const [finding, ...more] = troubles({ probes });
+    const [finding, ...more] = problemsWith({ probes });
     expect(more).toEqual([]);
     expect(finding).toMatchObject({ node: 'n1', check: 'source-address', result: 'fail' });
     expect(finding!.message).toBe(
@@ -355,12 +361,12 @@ describe('preflight', () => {
       ...probe,
       outcome: { kind: 'reached', sourceAddress: 'fd00::11' } as const,
     }));
-    expect(troubles({ nodeAddress, probes, facts: { addresses: ['fd00::11'] } })).toEqual([]);
+    expect(problemsWith({ nodeAddress, probes, facts: { addresses: ['fd00::11'] } })).toEqual([]);
   });
 
   it('fails if the etcd user cannot enter a parent of the data directory, and suggests chmod', () => {
     const account = { kind: 'present', name: 'etcd', uid: 990, gid: 990, closed: '/var/lib/etcd' } as const;
-    expect(troubles({ facts: { account } })).toMatchObject([
+    expect(problemsWith({ facts: { account } })).toMatchObject([
       { check: 'account', result: 'fail', next: 'on n1: chmod a+x /var/lib/etcd' },
     ]);
   });
@@ -368,18 +374,20 @@ describe('preflight', () => {
   it('warns about overridden etcd variables and names their file, but not about a proxy alone', () => {
     const file = '/etc/systemd/system/etcd.service.d/override.conf';
     const overridden = ['ETCD_NAME', 'HTTPS_PROXY'].map((name) => ({ name, file }));
-    expect(troubles({ facts: { environment: { proxies: [], overridden } } })).toMatchObject([
+    expect(problemsWith({ facts: { environment: { proxies: [], overridden } } })).toMatchObject([
       {
         check: 'environment',
         result: 'warn',
         message: expect.stringContaining(`ETCD_NAME, HTTPS_PROXY in ${file}`),
       },
     ]);
-    expect(troubles({ facts: { environment: { proxies: ['HTTPS_PROXY'], overridden: [] } } })).toEqual([]);
+    expect(problemsWith({ facts: { environment: { proxies: ['HTTPS_PROXY'], overridden: [] } } })).toEqual(
+      [],
+    );
   });
 
   it('fails if the etcd user does not exist', () => {
-    expect(troubles({ facts: { account: { kind: 'missing', name: 'etcd' } } })).toMatchObject([
+    expect(problemsWith({ facts: { account: { kind: 'missing', name: 'etcd' } } })).toMatchObject([
       { check: 'account', result: 'fail', message: 'user etcd does not exist' },
     ]);
   });
@@ -390,7 +398,7 @@ describe('preflight', () => {
     ['unknown', 'fail', 'etcd.service is masked'],
   ] as const)('reports a distribution unit of style %s as "%s", with details', (style, result, detail) => {
     const service = { ...goodFacts('').service, unit: { style, detail } };
-    const [finding, ...more] = troubles({ facts: { service } });
+    const [finding, ...more] = problemsWith({ facts: { service } });
     expect(more).toEqual([]);
     expect(finding).toMatchObject({ check: 'unit', result });
     expect(finding!.message).toContain(detail);
@@ -405,7 +413,7 @@ describe('preflight', () => {
         state: { kind: 'active', pid: 7 } as const,
         unit: { style, detail: '/lib/systemd/system/etcd.service' },
       };
-      expect(troubles({ facts: { service } })).toMatchObject([
+      expect(problemsWith({ facts: { service } })).toMatchObject([
         { check: 'unit', result: 'fail', next: expect.stringContaining('systemctl disable --now etcd') },
       ]);
     },
@@ -414,12 +422,14 @@ describe('preflight', () => {
   it('suggests adopting a running etcd before stopping it or moving its data, until a cluster exists', () => {
     const service = { ...goodFacts('').service, state: { kind: 'active', pid: 7 } as const };
     const facts = { service, dataDir: { kind: 'foreign', why: 'another WAL' } as const };
-    const [unit, dataDir] = troubles({ facts });
+    const [unit, dataDir] = problemsWith({ facts });
     expect(unit!.next!.split('\n')[0]).toMatch(/ adopt take$/);
     expect(dataDir!.next).toBe(
       refusals.foreignDataInUse({ node: 'n1', dataDir: nodeAddresses[1]!.dataDir }).next,
     );
-    expect(troubles({ facts }, { bootstrapId, etcdVersion: '3.5.16' })[0]!.next).not.toContain('adopt take');
+    expect(problemsWith({ facts }, { bootstrapId, etcdVersion: '3.5.16' })[0]!.next).not.toContain(
+      'adopt take',
+    );
   });
 
   it.each([
@@ -427,23 +437,23 @@ describe('preflight', () => {
     ['supervised by the agent itself', { manager: 'process', unit: { style: 'none', detail: '' } }],
   ] as const)('accepts a running etcd that is %s, so that a bootstrap can resume', (_what, service) => {
     const state = { kind: 'active', pid: 7 } as const;
-    expect(troubles({ facts: { service: { ...service, state } } })).toEqual([]);
+    expect(problemsWith({ facts: { service: { ...service, state } } })).toEqual([]);
   });
 
   it('gives every failure and warning a next step', () => {
     const all = [
-      ...troubles({ clock: { offsetMs: 60_000, uncertainMs: 1 } }),
-      ...troubles({ facts: { etcd: { kind: 'missing', path: '/x' } } }),
-      ...troubles({ facts: { dataDir: { kind: 'unknown', why: 'no access (EACCES)' } } }),
-      ...troubles({
+      ...problemsWith({ clock: { offsetMs: 60_000, uncertainMs: 1 } }),
+      ...problemsWith({ facts: { etcd: { kind: 'missing', path: '/x' } } }),
+      ...problemsWith({ facts: { dataDir: { kind: 'unknown', why: 'no access (EACCES)' } } }),
+      ...problemsWith({
         facts: { ports: { client: { kind: 'failed', why: 'EACCES' }, peer: { kind: 'listening' } } },
       }),
-      ...troubles({
+      ...problemsWith({
         facts: { disk: { kind: 'measured', freeBytes: 1024 ** 3, fsyncMsMedian: 99, fsyncMsMax: 99 } },
       }),
-      ...troubles({ probes: [], facts: { disk: { kind: 'failed', why: 'x' } } }),
-      ...troubles(found('3.5.1')),
-      ...troubles(found('3.6.0')),
+      ...problemsWith({ probes: [], facts: { disk: { kind: 'failed', why: 'x' } } }),
+      ...problemsWith(found('3.5.1')),
+      ...problemsWith(found('3.6.0')),
     ];
     expect(all.filter(({ next }) => next === undefined)).toEqual([]);
   });

@@ -26,7 +26,7 @@ const members = (['n0', 'n1', 'n2'] as const).map((name, index) => ({
   role: 'voter' as const,
   health: 'healthy' as const,
 }));
-const well = {
+const healthyCluster = {
   bootstrapped: true,
   counts: countVoters(3, members),
   anyAnswers: true,
@@ -67,17 +67,19 @@ describe('the cluster verdict', () => {
   const active = alarmRows([endpoint([noSpace])], [], members);
 
   it('is degraded while an alarm is active, with the alarm type and a next step', () => {
-    expect(verdictOf({ certificateEnds: false, ...well, alarms: active })).toBe('degraded');
-    expect(verdictText('degraded', well.counts, active)).toBe(
+    expect(verdictOf({ certificateEnds: false, ...healthyCluster, alarms: active })).toBe('degraded');
+    expect(verdictText('degraded', healthyCluster.counts, active)).toBe(
       'degraded: 3 of 3 voters healthy, tolerates 1 more failure; active alarm: NOSPACE',
     );
     expect(alarmNotes(active)).toEqual([expect.stringMatching(/^next: .*: coordinator alarm list$/)]);
   });
 
   it('is ok only if there is no alarm, and no agent or voter is missing', () => {
-    expect(verdictOf({ certificateEnds: false, ...well, alarms: [] })).toBe('ok');
-    expect(verdictOf({ certificateEnds: false, ...well, alarms: [], allAgents: false })).toBe('degraded');
-    expect(verdictOf({ certificateEnds: false, ...well, alarms: [], missing: 1 })).toBe('degraded');
+    expect(verdictOf({ certificateEnds: false, ...healthyCluster, alarms: [] })).toBe('ok');
+    expect(verdictOf({ certificateEnds: false, ...healthyCluster, alarms: [], allAgents: false })).toBe(
+      'degraded',
+    );
+    expect(verdictOf({ certificateEnds: false, ...healthyCluster, alarms: [], missing: 1 })).toBe('degraded');
   });
 
   it('reports lost quorum even with an alarm, and an unreachable or unbootstrapped cluster', () => {
@@ -85,11 +87,13 @@ describe('the cluster verdict', () => {
       3,
       members.map((member, index) => ({ ...member, health: index === 0 ? 'healthy' : 'unhealthy' })),
     );
-    expect(verdictOf({ certificateEnds: false, ...well, counts, alarms: active })).toBe('noQuorum');
-    expect(verdictOf({ certificateEnds: false, ...well, counts, alarms: [], anyAnswers: false })).toBe(
-      'unreachable',
+    expect(verdictOf({ certificateEnds: false, ...healthyCluster, counts, alarms: active })).toBe('noQuorum');
+    expect(
+      verdictOf({ certificateEnds: false, ...healthyCluster, counts, alarms: [], anyAnswers: false }),
+    ).toBe('unreachable');
+    expect(verdictOf({ certificateEnds: false, ...healthyCluster, bootstrapped: false, alarms: [] })).toBe(
+      'failed',
     );
-    expect(verdictOf({ certificateEnds: false, ...well, bootstrapped: false, alarms: [] })).toBe('failed');
   });
 });
 

@@ -6,7 +6,7 @@ import { peerView } from '../../testing/healing.js';
 import { reachabilityProblems, reachabilityRows } from './reachability.js';
 
 const names = ['n0', 'n1', 'n2'];
-const well: Omit<Reachability, 'node'> = {
+const reachable: Omit<Reachability, 'node'> = {
   agent: 'up',
   agentForMs: 60_000,
   etcd: 'healthy',
@@ -22,7 +22,7 @@ function views(
     peerView(by, {
       sights: names
         .filter((node) => node !== by)
-        .map((node) => ({ node, ...well, ...trouble[`${by}>${node}`] })),
+        .map((node) => ({ node, ...reachable, ...trouble[`${by}>${node}`] })),
       ...own[by],
     }),
   );

@@ -7,13 +7,13 @@ import { startMembers } from './start.js';
 function agents(names: readonly string[], refusing?: string) {
   const calls: string[] = [];
   const links = names.map((name) => {
-    let looks = 0;
+    let polls = 0;
     const call = async (method: string) => {
       calls.push(`${name} ${method}`);
       if (method === 'etcd.start' && name === refusing) throw new Fault('refused', 'its data is gone');
       if (method === 'etcd.start' && name === 'hangs') return new Promise<never>(() => {});
-      looks += method === 'node.observe' ? 1 : 0;
-      return { dataDir: { kind: 'ours', wal: { kind: looks > 1 ? 'present' : 'none' } } };
+      polls += method === 'node.observe' ? 1 : 0;
+      return { dataDir: { kind: 'ours', wal: { kind: polls > 1 ? 'present' : 'none' } } };
     };
     return { nodeAddress: { name, peerURL: `https://${name}:2380` }, call } as unknown as NodeLink;
   });

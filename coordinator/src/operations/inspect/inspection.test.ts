@@ -105,10 +105,10 @@ describe('common layouts', () => {
 });
 
 describe('problems in an otherwise healthy cluster', () => {
-  const sound = factsOf(layouts.kubeadm);
-  const etcd = sound.hosts[0]!.etcds[0]!;
+  const baseline = factsOf(layouts.kubeadm);
+  const etcd = baseline.hosts[0]!.etcds[0]!;
   const withEtcds = (...changes: Partial<EtcdFacts>[]) => ({
-    hosts: first(sound.hosts, { etcds: changes.map((change) => ({ ...etcd, ...change })) }),
+    hosts: first(baseline.hosts, { etcds: changes.map((change) => ({ ...etcd, ...change })) }),
   });
   const otherWal = { ...etcd.wal!, clusterId: 'f'.repeat(16) };
   const down = {
@@ -135,23 +135,23 @@ describe('problems in an otherwise healthy cluster', () => {
       'settingUnsafe',
       withEtcds({ settings: [{ name: 'ETCD_FORCE_NEW_CLUSTER', value: 'true', source: 'flag' }] }),
     ],
-    ['hostNotInspected', { hosts: first(sound.hosts, { etcds: [], error: 'not enrolled' }) }],
-    ['memberUnhealthy', { endpoints: first(sound.endpoints, down) }],
-    ['databaseNearQuota', { endpoints: first(sound.endpoints, { quotaBytes: 1_000 }) }],
+    ['hostNotInspected', { hosts: first(baseline.hosts, { etcds: [], error: 'not enrolled' }) }],
+    ['memberUnhealthy', { endpoints: first(baseline.endpoints, down) }],
+    ['databaseNearQuota', { endpoints: first(baseline.endpoints, { quotaBytes: 1_000 }) }],
     [
       'otherCluster',
       {
         endpoints: [
-          ...sound.endpoints,
-          { ...sound.endpoints[0]!, url: 'https://10.0.0.9:2379', clusterId: 'f' },
+          ...baseline.endpoints,
+          { ...baseline.endpoints[0]!, url: 'https://10.0.0.9:2379', clusterId: 'f' },
         ],
       },
     ],
-    ['alarm', { alarms: [{ memberId: sound.members[1]!.id, type: 'NOSPACE' }] }],
+    ['alarm', { alarms: [{ memberId: baseline.members[1]!.id, type: 'NOSPACE' }] }],
     [
       'peerCertificateOptional',
       {
-        ports: sound.ports.map((port, at) =>
+        ports: baseline.ports.map((port, at) =>
           at === 1 ? { ...port, clientCertificate: 'notRequired' } : port,
         ),
       },
@@ -159,24 +159,24 @@ describe('problems in an otherwise healthy cluster', () => {
     [
       'certificateExpired',
       {
-        ports: first(sound.ports, {
-          certificate: { ...sound.ports[0]!.certificate!, sha256: 'old', expiry: 'expired' },
+        ports: first(baseline.ports, {
+          certificate: { ...baseline.ports[0]!.certificate!, sha256: 'old', expiry: 'expired' },
         }),
       },
     ],
     ['versionUnsafe', factsOf({ ...layouts.kubeadm, version: '3.5.2' })],
     ['versionUnsupported', factsOf({ ...layouts.kubeadm, version: '3.2.15' })],
   ])('reports only %s', (id, change) => {
-    expect(ids({ ...sound, ...change }).filter((each) => !ids(sound).includes(each))).toEqual([id]);
+    expect(ids({ ...baseline, ...change }).filter((each) => !ids(baseline).includes(each))).toEqual([id]);
   });
 
   it('matches hosts by peer URL when two members have swapped names', () => {
-    const members = sound.members.map((member, at) => ({
+    const members = baseline.members.map((member, at) => ({
       ...member,
       name: ['etcd1', 'etcd0', 'etcd2'][at]!,
     }));
-    const hosts = sound.hosts.map((host) => ({ ...host, etcds: [{ ...host.etcds[0]!, wal: null }] }));
-    const plan = planInspection({ ...sound, members, hosts });
+    const hosts = baseline.hosts.map((host) => ({ ...host, etcds: [{ ...host.etcds[0]!, wal: null }] }));
+    const plan = planInspection({ ...baseline, members, hosts });
     expect(plan.members.map(({ name, host }) => `${name} ${host?.hostname}`)).toEqual([
       'etcd0 etcd1',
       'etcd1 etcd0',
@@ -189,16 +189,22 @@ describe('problems in an otherwise healthy cluster', () => {
   });
 
   it('reports a learner, and a voter that has never started', () => {
-    expect(ids({ ...sound, members: first(sound.members, { role: 'learner' }) })).toContain('learner');
-    expect(ids({ ...sound, members: first(sound.members, { started: false }) })).toContain('memberUnstarted');
+    expect(ids({ ...baseline, members: first(baseline.members, { role: 'learner' }) })).toContain('learner');
+    expect(ids({ ...baseline, members: first(baseline.members, { started: false }) })).toContain(
+      'memberUnstarted',
+    );
   });
 
   it('reports quorum loss only if no voter answers a linearizable read', () => {
-    const silent: Facts['endpoints'] = sound.endpoints.map((each) => ({ ...each, ...down }));
-    expect(planInspection({ ...sound, endpoints: first(silent, sound.endpoints[0]!) }).exit).toBe('degraded');
+    const silent: Facts['endpoints'] = baseline.endpoints.map((each) => ({ ...each, ...down }));
+    expect(planInspection({ ...baseline, endpoints: first(silent, baseline.endpoints[0]!) }).exit).toBe(
+      'degraded',
+    );
     expect(
-      planInspection({ ...sound, endpoints: first(silent, { ...sound.endpoints[0]!, isHealthy: false }) })
-        .exit,
+      planInspection({
+        ...baseline,
+        endpoints: first(silent, { ...baseline.endpoints[0]!, isHealthy: false }),
+      }).exit,
     ).toBe('noQuorum');
   });
 });

@@ -133,19 +133,19 @@ describe.each([
   ['dnf', 'install'],
   ['yum', 'localinstall'],
 ])('installation with %s', (by, verb) => {
-  const without = `-q -y --disablerepo=* ${verb} FILE`;
-  const withThem = `-q -y ${verb} FILE`;
+  const withoutRepos = `-q -y --disablerepo=* ${verb} FILE`;
+  const withRepos = `-q -y ${verb} FILE`;
   // Each attempt prints more lines than the error message can show.
   const fails = (why: string) => `seq 1 30; echo ${why}; exit 1`;
 
   it('succeeds without repositories if they are unreachable', () => {
     const ran = installed(by, `case $* in *--disablerepo=*) exit 0 ;; esac; ${fails('no metadata')}`);
-    expect(ran).toEqual({ status: 0, said: [], asked: [without], cleared: true });
+    expect(ran).toEqual({ status: 0, said: [], asked: [withoutRepos], cleared: true });
   });
 
   it('falls back to the repositories if a dependency is missing', () => {
     const ran = installed(by, `case $* in *--disablerepo=*) ${fails('nothing provides x')} ;; esac`);
-    expect(ran).toEqual({ status: 0, said: [], asked: [without, withThem], cleared: true });
+    expect(ran).toEqual({ status: 0, said: [], asked: [withoutRepos, withRepos], cleared: true });
   });
 
   it('prints the errors of both attempts, within the line limit, if both fail', () => {
@@ -153,7 +153,7 @@ describe.each([
       by,
       `case $* in *--disablerepo=*) ${fails('missing')} ;; *) ${fails('unread')} ;; esac`,
     );
-    expect(ran).toMatchObject({ status: 1, asked: [without, withThem], cleared: true });
+    expect(ran).toMatchObject({ status: 1, asked: [withoutRepos, withRepos], cleared: true });
     const headed = (heading: string, last: string) => [heading, '28', '29', '30', last];
     expect(ran.said).toEqual([
       ...headed(`${by} without repositories:`, 'missing'),
@@ -182,27 +182,31 @@ it.each([
 function installed(by: string, text: string, script = scripts.installScript) {
   const host = mkdtempSync(join(tmpdir(), 'install-script-'));
   try {
-    const [bin, room, asked] = [join(host, 'bin'), join(host, 'room'), join(host, 'asked')];
-    for (const directory of [bin, room]) mkdirSync(directory);
+    const [bin, uploadDir, asked] = [join(host, 'bin'), join(host, 'room'), join(host, 'asked')];
+    for (const directory of [bin, uploadDir]) mkdirSync(directory);
     const program = (name: string, lines: string) =>
       writeFileSync(join(bin, name), `#!/bin/sh\n${lines}\n`, { mode: 0o755 });
     // Report the package file's version, but no installed package.
     program('rpm', 'case $* in -q*etcd-agent) exit 1 ;; esac; echo etcd-agent 0.1.0-1');
     program(by, `echo "$*" >>${asked}\n${text}`);
-    const file = join(room, 'etcd-agent.rpm');
+    const file = join(uploadDir, 'etcd-agent.rpm');
     writeFileSync(file, 'a package');
     const sha256 = createHash('sha256').update('a package').digest('hex');
-    const { status, stdout, stderr } = spawnSync('sh', ['-s', '--', by, room, 'rpm', sha256, '0.1.0-1'], {
-      input: script,
-      encoding: 'utf8',
-      env: { ...process.env, PATH: `${bin}${delimiter}${process.env.PATH}` },
-    });
+    const { status, stdout, stderr } = spawnSync(
+      'sh',
+      ['-s', '--', by, uploadDir, 'rpm', sha256, '0.1.0-1'],
+      {
+        input: script,
+        encoding: 'utf8',
+        env: { ...process.env, PATH: `${bin}${delimiter}${process.env.PATH}` },
+      },
+    );
     const lines = (of: string) => of.split('\n').filter((line) => line !== '');
     return {
       status,
       said: lines(stdout + stderr),
       asked: lines(readFileSync(asked, 'utf8')).map((line) => line.replace(file, 'FILE')),
-      cleared: !existsSync(room),
+      cleared: !existsSync(uploadDir),
     };
   } finally {
     rmSync(host, { recursive: true });

@@ -23,7 +23,7 @@ const past = (endedAt: string): HealStatus['history'][number] => ({
 });
 const earlier = past('2025-12-01T00:00:00.000Z');
 const status = (change: Partial<HealStatus> = {}) => healStatusOf('n1', { history: [earlier], ...change });
-const over = (etcd: 'healthy' | 'starting' = 'healthy') =>
+const finished = (etcd: 'healthy' | 'starting' = 'healthy') =>
   status({ history: [earlier, past('2026-01-01T00:00:30.000Z')], view: peerView('n1', { etcd }) });
 
 /** Returns one response per second and repeats the last. Undefined simulates an unreachable agent. */
@@ -52,19 +52,19 @@ async function after(answers: readonly (HealStatus | undefined)[], timeoutMs = 6
 
 describe('following a repair', () => {
   it('returns the old and new member IDs once the member is healthy', async () => {
-    const { end } = await after([status(), status({ repair }), status({ repair }), over()]);
+    const { end } = await after([status(), status({ repair }), status({ repair }), finished()]);
     expect(end).toEqual({ kind: 'healthy', oldMemberId, newMemberId });
   });
 
   it('waits until etcd is healthy, and ignores earlier repairs', async () => {
-    const { end, notes } = await after([status(), status({ repair }), over('starting'), over()]);
+    const { end, notes } = await after([status(), status({ repair }), finished('starting'), finished()]);
     expect(end.kind).toBe('healthy');
     expect(notes.at(-1)).toBe('repaired; etcd is starting');
   });
 
   it('continues while the agent is unreachable', async () => {
-    const away = Array.from({ length: 60 }, () => undefined);
-    expect((await after([status({ repair }), ...away, over()])).end.kind).toBe('healthy');
+    const unreachable = Array.from({ length: 60 }, () => undefined);
+    expect((await after([status({ repair }), ...unreachable, finished()])).end.kind).toBe('healthy');
   });
 
   it("fails after 30 seconds with the agent's reason if the repair never starts", async () => {

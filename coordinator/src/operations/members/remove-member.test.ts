@@ -9,14 +9,14 @@ import { bootstrappedTestCluster, fakeConnections, fakeLink } from '../../testin
 import { removeChange } from './remove-change.js';
 import { observeRemoval, removeMember } from './remove-member.js';
 
-const holds: GuardView = { guard: 'quorum', ok: true, reason: '2 other voters of 3 healthy, 2 needed' };
+const passes: GuardView = { guard: 'quorum', ok: true, reason: '2 other voters of 3 healthy, 2 needed' };
 const fails: GuardView = { guard: 'quorum', ok: false, reason: '1 other voters of 3 healthy, 2 needed' };
 
 /** The member ID of n2 after it has repaired itself. */
 const repairedId = '0123456789abcdef';
 
 /** The state of n2 in one poll of the member list: original ID, new ID, absent, or no current list available. */
-type Look = 'itself' | 'repaired' | 'none' | 'unread';
+type ListState = 'itself' | 'repaired' | 'none' | 'unread';
 
 /**
  * Sets up three nodes, with n2's host lost. `guards` holds the agents' responses to the dry run and to the actual
@@ -24,7 +24,10 @@ type Look = 'itself' | 'repaired' | 'none' | 'unread';
  */
 async function setUp(
   guards: readonly [GuardView, GuardView | Error],
-  { looks = ['itself'], unhealthy = ['n2'] }: { looks?: readonly Look[]; unhealthy?: readonly string[] } = {},
+  {
+    polls = ['itself'],
+    unhealthy = ['n2'],
+  }: { polls?: readonly ListState[]; unhealthy?: readonly string[] } = {},
 ) {
   const { cluster, record } = await bootstrappedTestCluster();
   const log: string[] = [];
@@ -43,7 +46,7 @@ async function setUp(
       },
     }),
   );
-  const listAt = (at: Look) =>
+  const listAt = (at: ListState) =>
     record.members
       .filter(({ name }) => at !== 'none' || name !== 'n2')
       .map(({ name, memberId, peerURLs }) => ({
@@ -54,10 +57,10 @@ async function setUp(
         role: 'voter',
         started: true,
       }));
-  let looked = 0;
-  const look = async () => {
-    const at = looks[Math.min(looked, looks.length - 1)]!;
-    looked += 1;
+  let pollCount = 0;
+  const poll = async () => {
+    const at = polls[Math.min(pollCount, polls.length - 1)]!;
+    pollCount += 1;
     const endpoints = cluster.nodeAddresses.map(({ name }) => ({
       name,
       health:
@@ -68,7 +71,7 @@ async function setUp(
     return { endpoints, members: listAt(at) } as unknown as ClusterView;
   };
   const run = async () => {
-    const removal = { cluster, node: 'n2', record, observe: look };
+    const removal = { cluster, node: 'n2', record, observe: poll };
     const reached = fakeConnections(links, [cluster.nodeAddresses[2]!]);
     return removeMember(removal, reached, await observeRemoval(removal, reached), {
       step: (_, act) => act(),
@@ -80,7 +83,7 @@ async function setUp(
 
 describe('member removal', () => {
   it('checks the guards, marks the node as unwanted on disk and on all agents, then removes it', async () => {
-    const { run, log, id } = await setUp([holds, holds]);
+    const { run, log, id } = await setUp([passes, passes]);
     const outcome = await run();
     expect(outcome.kind).toBe('removed');
     // Both agents are notified concurrently, so their order is not deterministic.
@@ -96,7 +99,7 @@ describe('member removal', () => {
   });
 
   it('uses the agent of a healthy voter', async () => {
-    const { run, log, id } = await setUp([holds, holds], { unhealthy: ['n0', 'n2'] });
+    const { run, log, id } = await setUp([passes, passes], { unhealthy: ['n0', 'n2'] });
     await run();
     expect(log.at(-1)).toBe(`n1 removes ${id}`);
   });
@@ -115,14 +118,14 @@ describe('a refused removal changes nothing', () => {
     ['no healthy voter has a reachable agent', ['n0', 'n1'], 5],
     ['quorum is lost, regardless of unreachable agents', ['n0', 'n1', 'n2'], 4],
   ])('if %s', async (_name, unhealthy, exitCode) => {
-    const { run, log, unwanted } = await setUp([holds, holds], { unhealthy });
+    const { run, log, unwanted } = await setUp([passes, passes], { unhealthy });
     await expect(run()).rejects.toMatchObject({ exitCode });
     expect([log, await unwanted()]).toEqual([[], []]);
   });
 });
 
 it('if a guard fails only at the removal, the member remains and the node stays marked as unwanted', async () => {
-  const { run, unwanted } = await setUp([holds, fails]);
+  const { run, unwanted } = await setUp([passes, fails]);
   expect(await run()).toMatchObject({ kind: 'stillThere', facts: { guards: [fails] } });
   expect(await unwanted()).toEqual(['n2']);
 });
@@ -131,7 +134,7 @@ describe('if the removal request fails', () => {
   const broken = new Error('the link broke');
 
   it('the outcome is unknown while the member is listed, because the agent may still remove it', async () => {
-    const { run, unwanted } = await setUp([holds, broken]);
+    const { run, unwanted } = await setUp([passes, broken]);
     const outcome = await run();
     expect([outcome.kind, outcome.facts.guards.at(-1)]).toEqual([
       'unknown',
@@ -147,30 +150,30 @@ describe('if the removal request fails', () => {
   });
 
   it('the outcome is "removed" if the member is no longer listed', async () => {
-    const { run, id } = await setUp([holds, broken], { looks: ['itself', 'itself', 'itself', 'none'] });
+    const { run, id } = await setUp([passes, broken], { polls: ['itself', 'itself', 'itself', 'none'] });
     expect(await run()).toMatchObject({ kind: 'removed', facts: { memberId: id } });
   });
 
   it('the outcome is unknown if the member list cannot be read', async () => {
-    const { run } = await setUp([holds, broken], { looks: ['itself', 'itself', 'itself', 'unread'] });
+    const { run } = await setUp([passes, broken], { polls: ['itself', 'itself', 'itself', 'unread'] });
     expect((await run()).kind).toBe('unknown');
   });
 
   it('the member is reported as still present if the agent refused the request', async () => {
-    const { run } = await setUp([holds, new Fault('refused', 'the members cannot be read')]);
+    const { run } = await setUp([passes, new Fault('refused', 'the members cannot be read')]);
     expect((await run()).kind).toBe('stillThere');
   });
 });
 
 it('a removal that etcd did not confirm is verified against the member list', async () => {
   const etcd: GuardView = { guard: 'etcd', ok: false, reason: 'deadline' };
-  const { run } = await setUp([holds, etcd], { looks: ['itself', 'itself', 'itself', 'none'] });
+  const { run } = await setUp([passes, etcd], { polls: ['itself', 'itself', 'itself', 'none'] });
   expect((await run()).kind).toBe('removed');
 });
 
 describe("if the node's own repair changes the member list during a removal", () => {
   it('a member that joined during the confirmation prompt is reported and not removed', async () => {
-    const { run, log, unwanted } = await setUp([holds, holds], { looks: ['none', 'repaired'] });
+    const { run, log, unwanted } = await setUp([passes, passes], { polls: ['none', 'repaired'] });
     const outcome = await run();
     expect(outcome).toMatchObject({ kind: 'changed', facts: { memberId: null }, nowId: repairedId });
     expect([log, await unwanted()]).toEqual([[], []]);
@@ -180,27 +183,27 @@ describe("if the node's own repair changes the member list during a removal", ()
   });
 
   it('a member whose ID differs from the confirmed ID is not removed', async () => {
-    const { run, unwanted } = await setUp([holds, holds], { looks: ['itself', 'repaired'] });
+    const { run, unwanted } = await setUp([passes, passes], { polls: ['itself', 'repaired'] });
     expect(await run()).toMatchObject({ kind: 'changed', nowId: repairedId });
     expect(await unwanted()).toEqual([]);
   });
 
   it('a member that joined before the node was notified is removed, subject to the guards', async () => {
-    const { run, log } = await setUp([holds, holds], { looks: ['none', 'none', 'repaired'] });
-    expect(await run()).toMatchObject({ kind: 'removed', facts: { memberId: repairedId, guards: [holds] } });
+    const { run, log } = await setUp([passes, passes], { polls: ['none', 'none', 'repaired'] });
+    expect(await run()).toMatchObject({ kind: 'removed', facts: { memberId: repairedId, guards: [passes] } });
     expect(log.at(-1)).toBe(`n0 removes ${repairedId}`);
-    const refused = await setUp([holds, fails], { looks: ['none', 'none', 'repaired'] });
+    const refused = await setUp([passes, fails], { polls: ['none', 'none', 'repaired'] });
     expect(await refused.run()).toMatchObject({ kind: 'stillThere', facts: { memberId: repairedId } });
   });
 
   it('the outcome is unknown if the list cannot be read after the node is marked', async () => {
-    const { run, unwanted } = await setUp([holds, holds], { looks: ['none', 'none', 'unread'] });
+    const { run, unwanted } = await setUp([passes, passes], { polls: ['none', 'none', 'unread'] });
     expect([(await run()).kind, await unwanted()]).toEqual(['unknown', ['n2']]);
   });
 });
 
 it('a node that is no longer a member is only marked as unwanted', async () => {
-  const { run, log, unwanted } = await setUp([holds, holds], { looks: ['none'] });
+  const { run, log, unwanted } = await setUp([passes, passes], { polls: ['none'] });
   expect(await run()).toMatchObject({ kind: 'removed', facts: { memberId: null } });
   expect(log.sort()).toEqual(['n0 hears of n2 (on disk: n2)', 'n1 hears of n2 (on disk: n2)']);
   expect(await unwanted()).toEqual(['n2']);

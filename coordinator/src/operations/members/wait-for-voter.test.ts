@@ -5,7 +5,7 @@ import { bootstrappedTestCluster } from '../../testing/fake-agents.js';
 import { waitForVoter } from './wait-for-voter.js';
 
 /** Simulates three nodes. `healthyByPoll` lists the healthy nodes for each poll; the last entry repeats. */
-async function seen(healthyByLook: readonly (readonly string[])[], except = 'n2') {
+async function waitWith(healthyByPoll: readonly (readonly string[])[], except = 'n2') {
   const { cluster, record } = await bootstrappedTestCluster();
   const members = record.members.map(({ name, memberId, peerURLs }) => ({
     ...{ id: memberId, name, peerURLs, clientURLs: ['https://x:2379'] },
@@ -26,7 +26,7 @@ async function seen(healthyByLook: readonly (readonly string[])[], except = 'n2'
       },
     },
     async observe() {
-      const healthy = healthyByLook[Math.min(looks, healthyByLook.length - 1)]!;
+      const healthy = healthyByPoll[Math.min(looks, healthyByPoll.length - 1)]!;
       looks += 1;
       const endpoints = cluster.nodeAddresses.map(({ name }) => ({
         name,
@@ -40,20 +40,20 @@ async function seen(healthyByLook: readonly (readonly string[])[], except = 'n2'
 }
 
 it('returns after one poll if a voter is healthy', async () => {
-  expect(await seen([['n0', 'n1']])).toEqual({ healthy: ['n0', 'n1'], looks: 1, nowMs: 0, notes: [] });
+  expect(await waitWith([['n0', 'n1']])).toEqual({ healthy: ['n0', 'n1'], looks: 1, nowMs: 0, notes: [] });
 });
 
 it('waits for an election and reports the wait', async () => {
-  const { healthy, looks, notes } = await seen([[], [], ['n1']]);
+  const { healthy, looks, notes } = await waitWith([[], [], ['n1']]);
   expect([healthy, looks]).toEqual([['n1'], 3]);
   expect(notes[0]).toMatch(/no voter .* up to 10 s/);
 });
 
 it('ignores the member that is being changed', async () => {
-  expect((await seen([['n2'], ['n2', 'n0']])).looks).toBe(2);
+  expect((await waitWith([['n2'], ['n2', 'n0']])).looks).toBe(2);
 });
 
 it('waits at most ten seconds if quorum is lost', async () => {
-  const { healthy, nowMs } = await seen([[]]);
+  const { healthy, nowMs } = await waitWith([[]]);
   expect([healthy, nowMs]).toEqual([[], 10_000]);
 });

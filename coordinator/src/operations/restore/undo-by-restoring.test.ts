@@ -8,7 +8,7 @@ it('snapshots left by interrupted undo runs are deleted from the state directory
   const { cluster, record } = await bootstrappedTestCluster();
   const before = await cluster.state.names();
   for (const end of ['', '.part']) await cluster.state.write('x', `undo-${randomUUID()}.snapshot.db${end}`);
-  const carried = {
+  const context = {
     cluster,
     reached: fakeConnections(cluster.nodeAddresses.map((nodeAddress) => fakeLink(nodeAddress, {}))),
     progress: { phase: (_title: string, run: (report: never) => never) => run(undefined as never) },
@@ -19,6 +19,6 @@ it('snapshots left by interrupted undo runs are deleted from the state directory
     ...{ id: randomUUID(), of: randomUUID(), source: 'n1', without: [], record },
     etcd: parseEtcdVersion('3.5.16')!,
   };
-  await expect(undoByRestoring(carried as never, undoing)).rejects.toThrow('snapshot.ofOperation');
+  await expect(undoByRestoring(context as never, undoing)).rejects.toThrow('snapshot.ofOperation');
   expect(await cluster.state.names()).toEqual(before);
 });

@@ -107,8 +107,13 @@ it('a single-line entry can be filtered and shown like an operation', async () =
 });
 
 it('a torn line is reported and skipped, and the next line is read', async () => {
-  const whole = JSON.stringify({ at: '2026-01-01T00:00:00.000Z', by: 'ann', action: 'apply', outcome: 'ok' });
-  const log = parseAuditLog(`{"at":"2026-01-01T0\n${whole}\n`);
+  const validLine = JSON.stringify({
+    at: '2026-01-01T00:00:00.000Z',
+    by: 'ann',
+    action: 'apply',
+    outcome: 'ok',
+  });
+  const log = parseAuditLog(`{"at":"2026-01-01T0\n${validLine}\n`);
   expect(log.unreadable).toEqual([1]);
   expect(log.records).toMatchObject([{ id: '2', action: 'apply' }]);
 });

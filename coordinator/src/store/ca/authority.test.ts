@@ -202,7 +202,7 @@ describe("the coordinator's own certificate", () => {
 
 describe('a CSR that requests names or privileges that its node must not have', () => {
   // Simulate a compromised agent that requests another node's names, a different role and CA privileges.
-  const wicked = async () => {
+  const maliciousRequest = async () => {
     const key = await generateKey(p256);
     const request = await createRequest({
       key,
@@ -222,7 +222,7 @@ describe('a CSR that requests names or privileges that its node must not have', 
   };
 
   it("gets a server certificate with the topology's names and only the CSR's public key", async () => {
-    const { request, publicKey } = await wicked();
+    const { request, publicKey } = await maliciousRequest();
     const issued = await issueMember(
       await readAuthority(state, 'etcd', now),
       settings,
@@ -239,7 +239,7 @@ describe('a CSR that requests names or privileges that its node must not have', 
 
   it("gets the node's additional IPs, except loopback in the peer certificate", async () => {
     const more = { ...nodeAddress, ips: ['10.1.0.5', '127.0.0.1'] };
-    const { request } = await wicked();
+    const { request } = await maliciousRequest();
     const [etcd, peer] = await Promise.all(
       (['etcd', 'peer'] as const).map((ca) => readAuthority(state, ca, now)),
     );
@@ -252,7 +252,7 @@ describe('a CSR that requests names or privileges that its node must not have', 
   });
 
   it("gets a peer certificate with only the node's address", async () => {
-    const { request, publicKey } = await wicked();
+    const { request, publicKey } = await maliciousRequest();
     const issued = await issueMember(
       await readAuthority(state, 'peer', now),
       settings,
@@ -268,7 +268,7 @@ describe('a CSR that requests names or privileges that its node must not have', 
   });
 
   it('gets an identity certificate for its own node, with the agent role', async () => {
-    const { publicKey } = await wicked();
+    const { publicKey } = await maliciousRequest();
     const issued = await issueIdentity(
       await readAuthority(state, 'agent', now),
       'c1',
@@ -285,7 +285,7 @@ describe('a CSR that requests names or privileges that its node must not have', 
   });
 
   it('is rejected if its signature is invalid', async () => {
-    const { request } = await wicked();
+    const { request } = await maliciousRequest();
     const der = Buffer.from(request.replace(/-----[^-]+-----/g, ''), 'base64');
     der.writeUInt8(der.at(-1)! ^ 1, der.length - 1);
     const broken = `-----BEGIN CERTIFICATE REQUEST-----\n${der.toString('base64')}\n-----END CERTIFICATE REQUEST-----\n`;

@@ -8,13 +8,13 @@ import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { StateDir, stateDirPath } from './state-dir.js';
 
-const made: string[] = [];
+const tempDirs: string[] = [];
 async function scratch(): Promise<string> {
   const dir = await mkdtemp(join(tmpdir(), 'state-dir-'));
-  made.push(dir);
+  tempDirs.push(dir);
   return dir;
 }
-afterAll(() => Promise.all(made.map((dir) => rm(dir, { recursive: true, force: true }))));
+afterAll(() => Promise.all(tempDirs.map((dir) => rm(dir, { recursive: true, force: true }))));
 
 async function failure(act: Promise<unknown>): Promise<Failure> {
   const outcome = await act.then(
@@ -200,7 +200,7 @@ it('the state directory comes from the flag, then the environment, then the defa
   const environment = { COORDINATOR_STATE: '/e', XDG_STATE_HOME: '/xdg' };
   expect(stateDirPath('/f', environment)).toBe('/f');
   expect(stateDirPath(undefined, environment)).toBe('/e');
-  const usual = process.getuid?.() === 0 ? '/var/lib/etcd-coordinator' : '/xdg/etcd-coordinator';
-  expect(stateDirPath(undefined, { XDG_STATE_HOME: '/xdg' })).toBe(usual);
-  expect(stateDirPath(undefined, { XDG_STATE_HOME: '/xdg', COORDINATOR_STATE: '' })).toBe(usual);
+  const defaultDir = process.getuid?.() === 0 ? '/var/lib/etcd-coordinator' : '/xdg/etcd-coordinator';
+  expect(stateDirPath(undefined, { XDG_STATE_HOME: '/xdg' })).toBe(defaultDir);
+  expect(stateDirPath(undefined, { XDG_STATE_HOME: '/xdg', COORDINATOR_STATE: '' })).toBe(defaultDir);
 });

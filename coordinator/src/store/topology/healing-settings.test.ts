@@ -56,11 +56,11 @@ it('the defaults in docs/healing.md match the schema', () => {
   const text = readFileSync(resolve(import.meta.dirname, '../../../../docs/healing.md'), 'utf8');
   const units = { s: 's', min: 'm' } as const;
   const table = text.slice(text.indexOf('## What is repaired'), text.indexOf('The names in parentheses'));
-  const told = [...table.matchAll(/(\d+) (s|min) \(`(\w+)`\)/g)].map(([, amount, unit, key]) => [
+  const documented = [...table.matchAll(/(\d+) (s|min) \(`(\w+)`\)/g)].map(([, amount, unit, key]) => [
     key,
     `${amount}${units[unit as keyof typeof units]}`,
   ]);
-  expect(told.length).toBeGreaterThan(4);
+  expect(documented.length).toBeGreaterThan(4);
   const defaults = healingSchema.parse(undefined) as Record<string, unknown>;
-  expect(told).toEqual(told.map(([key]) => [key, defaults[key!]]));
+  expect(documented).toEqual(documented.map(([key]) => [key, defaults[key!]]));
 });

@@ -157,10 +157,10 @@ describe('the expected member and cluster IDs', () => {
     fc.assert(
       fc.property(validTopology, (written) => {
         const found = nodeAddresses(written);
-        const forth = expectedIds(found, 'token-1');
-        const back = expectedIds([...found].reverse(), 'token-1');
-        expect(back.clusterId).toBe(forth.clusterId);
-        expect([...back.members].reverse()).toEqual(forth.members);
+        const forward = expectedIds(found, 'token-1');
+        const reversed = expectedIds([...found].reverse(), 'token-1');
+        expect(reversed.clusterId).toBe(forward.clusterId);
+        expect([...reversed.members].reverse()).toEqual(forward.members);
       }),
     );
   });

@@ -251,9 +251,9 @@ describe('cfssl files in a topology', () => {
       default: { expiry: '8760h' },
       profiles: { kubernetes: { expiry: '87600h', usages: both } },
     };
-    const said = 'certificates are issued with profile kubernetes';
-    expect(profiled('{ config: p.json }', one)).toEqual(['87600h', said]);
-    expect(profiled('{ config: p.json }', { profiles: one.profiles })).toEqual(['87600h', said]);
+    const notice = 'certificates are issued with profile kubernetes';
+    expect(profiled('{ config: p.json }', one)).toEqual(['87600h', notice]);
+    expect(profiled('{ config: p.json }', { profiles: one.profiles })).toEqual(['87600h', notice]);
   });
 
   it('use the peer profile if there are server, client and peer profiles', () => {
@@ -276,14 +276,14 @@ describe('cfssl files in a topology', () => {
       www: { expiry: '3h', usages: both },
     };
     const signing = { default: { expiry: '8760h' }, profiles };
-    const told = (pki: string) => problems(named(pki), policy(signing));
-    expect(told('{ config: p.json }')).toEqual([
+    const problemsFor = (pki: string) => problems(named(pki), policy(signing));
+    expect(problemsFor('{ config: p.json }')).toEqual([
       'c.yaml:6: pki.config has 3 profiles: set pki.profile to peer or www',
     ]);
-    expect(told('{ config: p.json, profile: server }')).toEqual([
+    expect(problemsFor('{ config: p.json, profile: server }')).toEqual([
       'c.yaml:6: pki.profile server lacks "client auth": etcd needs both',
     ]);
-    expect(told('{ config: p.json, profile: peeer }')).toEqual([
+    expect(problemsFor('{ config: p.json, profile: peeer }')).toEqual([
       'c.yaml:6: pki.profile peeer is not a profile in pki.config (available: default, server, peer, www)',
     ]);
     expect(profiled('{ config: p.json, profile: peer }', signing)).toEqual(['2h']);

@@ -24,7 +24,10 @@ export function boltFile(content: Content, { pageBytes, perPage, inlineMax }: Wr
   const pages: Buffer[] = [];
   let next = 4;
 
-  const place = (kind: number, items: readonly (readonly [Buffer, Buffer | number, boolean])[]): number => {
+  const writePage = (
+    kind: number,
+    items: readonly (readonly [Buffer, Buffer | number, boolean])[],
+  ): number => {
     const id = next;
     const bytes = page(kind, items);
     const count = Math.ceil(bytes.length / pageBytes);
@@ -38,7 +41,7 @@ export function boltFile(content: Content, { pageBytes, perPage, inlineMax }: Wr
   const tree = (items: readonly Item[]): number => {
     let level = groups(items, perPage).map((group) => ({
       first: group[0]?.key ?? Buffer.alloc(0),
-      id: place(
+      id: writePage(
         2,
         group.map(({ key, value, isBucket }) => [key, value, isBucket]),
       ),
@@ -46,7 +49,7 @@ export function boltFile(content: Content, { pageBytes, perPage, inlineMax }: Wr
     while (level.length > 1)
       level = groups(level, Math.max(2, perPage)).map((group) => ({
         first: group[0]!.first,
-        id: place(
+        id: writePage(
           1,
           group.map(({ first, id }) => [first, id, false]),
         ),
@@ -75,8 +78,8 @@ export function boltFile(content: Content, { pageBytes, perPage, inlineMax }: Wr
   const root = tree(buckets);
   const free = Buffer.alloc(2 * pageBytes);
   free.writeUInt16LE(0x10, 8);
-  const heads = [meta(pageBytes, 3, next, 1n), meta(pageBytes, root, next, 2n)];
-  return Buffer.concat([...heads, free, ...pages]);
+  const metaPages = [meta(pageBytes, 3, next, 1n), meta(pageBytes, root, next, 2n)];
+  return Buffer.concat([...metaPages, free, ...pages]);
 }
 
 function meta(pageBytes: number, root: number, end: number, transaction: bigint): Buffer {

@@ -46,7 +46,12 @@ export function fieldsOf(pem: string) {
   };
 }
 
-export async function ours(files: { caCsr: string; config: string; csr: string; profile?: string }) {
+export async function gencertWithPki(files: {
+  caCsr: string;
+  config: string;
+  csr: string;
+  profile?: string;
+}) {
   const { profile } = files;
   return likeCfssl({
     caCsr: readCsrJson(files.caCsr, 'ca.json'),
@@ -65,7 +70,7 @@ export async function compareWithCfssl(files: {
   profile?: string;
 }) {
   const beganMs = Date.now();
-  const [theirs, made] = [gencert(files), await ours(files)];
+  const [theirs, made] = [gencert(files), await gencertWithPki(files)];
   for (const [mine, real] of [
     [made.authority.certificate, theirs.ca.cert],
     [made.certificate, theirs.leaf.cert],

@@ -128,7 +128,7 @@ test('competing processes never hold the lock at the same time, even if holders 
   const directory = temporaryDirectory();
   mkdirSync(join(directory, 'arena'));
   // Each holder claims the witness file. An existing claim by a live process means that two processes hold the lock.
-  const fighter = `
+  const contender = `
     import { readFileSync, unlinkSync, writeFileSync } from 'node:fs';
     import { acquireLock, LockedError, lockHolder } from './files/file-lock.js';
     import { processIdentity } from './host/processes.js';
@@ -159,9 +159,9 @@ test('competing processes never hold the lock at the same time, even if holders 
     console.log('done');
   `;
   const verdicts: string[] = [];
-  const fight = async () => {
+  const contend = async () => {
     for (let life = 0; life < 4; life += 1) {
-      const child = runChildProgram(fighter, [
+      const child = runChildProgram(contender, [
         join(directory, 'arena', 'lock'),
         join(directory, 'witness'),
         '12',
@@ -171,7 +171,7 @@ test('competing processes never hold the lock at the same time, even if holders 
       await child.kill();
     }
   };
-  await Promise.all([fight(), fight(), fight(), fight()]);
+  await Promise.all([contend(), contend(), contend(), contend()]);
   expect(verdicts.filter((line) => line !== 'done' && line !== 'killed')).toEqual([]);
   expect(verdicts).toContain('killed');
 });

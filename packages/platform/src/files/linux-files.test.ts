@@ -189,15 +189,15 @@ test('a path in an inaccessible directory is reported as denied, not missing', a
   chmodSync(directory, 0o755);
   chmodSync(closed, 0);
   // Root bypasses permission checks, so use a child process that drops privileges.
-  const onlooker = runChildProgram(
+  const unprivileged = runChildProgram(
     `import { linuxFiles } from './files/linux-files.js';
      if (process.getuid() === 0) process.seteuid(65534);
      console.log(JSON.stringify(await linuxFiles.stat(process.argv[2])));
      console.log(await linuxFiles.exists(process.argv[2]).catch((error) => error.code));`,
     [join(closed, 'x')],
   );
-  expect(JSON.parse(await onlooker.line())).toEqual({ kind: 'denied', code: 'EACCES' });
-  expect(await onlooker.line()).toBe('EACCES');
+  expect(JSON.parse(await unprivileged.line())).toEqual({ kind: 'denied', code: 'EACCES' });
+  expect(await unprivileged.line()).toBe('EACCES');
 });
 
 test('reads respect their size limit and work on /proc files, which report size 0', async () => {

@@ -34,7 +34,7 @@ function message(bytes: Uint8Array): Buffer {
 }
 
 /** Responds with the given bytes and trailers. */
-function answering(bytes: Uint8Array, trailers: Record<string, string>) {
+function respondWith(bytes: Uint8Array, trailers: Record<string, string>) {
   return (stream: ServerHttp2Stream) => {
     stream.respond({ ':status': 200, 'content-type': 'application/grpc' }, { waitForTrailers: true });
     stream.on('wantTrailers', () => stream.sendTrailers(trailers));
@@ -51,7 +51,7 @@ it('concurrent calls share one connection and each gets its own response', async
       sessions.add(stream.session);
       const asked: Buffer[] = [];
       stream.on('data', (chunk: Buffer) => asked.push(chunk));
-      stream.on('end', () => answering(Buffer.concat(asked), ok)(stream));
+      stream.on('end', () => respondWith(Buffer.concat(asked), ok)(stream));
     }),
   );
   const requests = ['a', '', 'b'.repeat(100_000)].map((text) => Buffer.from(text));
@@ -63,22 +63,22 @@ it('concurrent calls share one connection and each gets its own response', async
 it.each<[string, (stream: ServerHttp2Stream) => void, RegExp]>([
   [
     'an error status is reported with the server’s message',
-    answering(Buffer.alloc(0), { 'grpc-status': '14', 'grpc-message': 'etcdserver: no%20leader' }),
+    respondWith(Buffer.alloc(0), { 'grpc-status': '14', 'grpc-message': 'etcdserver: no%20leader' }),
     /^14 UNAVAILABLE: etcdserver: no leader/,
   ],
   [
     'a truncated message is an error',
-    answering(message(Buffer.alloc(99)).subarray(0, 50), ok),
+    respondWith(message(Buffer.alloc(99)).subarray(0, 50), ok),
     /^14 UNAVAILABLE: .*not a single/,
   ],
   [
     'a response without a status is an error',
-    answering(message(Buffer.alloc(9)), {}),
+    respondWith(message(Buffer.alloc(9)), {}),
     /^14 UNAVAILABLE: .*cut off/,
   ],
   [
     'a response above the size limit is an error',
-    answering(message(Buffer.alloc(5_000_000)), ok),
+    respondWith(message(Buffer.alloc(5_000_000)), ok),
     /larger than 4194304 bytes/,
   ],
   ['a lost connection is reported', (stream) => stream.session!.destroy(), /^14 UNAVAILABLE/],
@@ -145,7 +145,7 @@ it('a rejected client certificate is reported by every call', async () => {
 it('an open connection does not keep earlier responses in memory', async () => {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;
-  const calls = connected(await serve(answering(message(Buffer.alloc(100_000)), ok)));
+  const calls = connected(await serve(respondWith(message(Buffer.alloc(100_000)), ok)));
   const call = async () => new WeakRef(await calls.call('/a.B/C', new Uint8Array(0), 20_000));
   const first = await call();
   await call();

@@ -35,7 +35,7 @@ function message(bytes: Buffer): Buffer {
 }
 
 /** Responds with the given bytes in small chunks, followed by the trailers. */
-function answering(bytes: Buffer, trailers: Record<string, string>, step: number) {
+function respondWith(bytes: Buffer, trailers: Record<string, string>, step: number) {
   return (stream: ServerHttp2Stream) => {
     stream.respond({ ':status': 200, 'content-type': 'application/grpc' }, { waitForTrailers: true });
     stream.on('wantTrailers', () => stream.sendTrailers(trailers));
@@ -56,7 +56,7 @@ it.each([1_000, 16_384, 5_000_000])(
   'messages that arrive in chunks of %d bytes are reassembled in order',
   async (step) => {
     const endpoint = await serve(
-      answering(Buffer.concat(several.map(message)), { 'grpc-status': '0' }, step),
+      respondWith(Buffer.concat(several.map(message)), { 'grpc-status': '0' }, step),
     );
     const sums = (all: readonly Buffer[]) =>
       all.map((each) => `${each.length} ${createHash('md5').update(each).digest('hex')}`);
@@ -67,7 +67,7 @@ it.each([1_000, 16_384, 5_000_000])(
 it.each<[string, (stream: ServerHttp2Stream) => void, RegExp]>([
   [
     'an error status is reported with the server’s message',
-    answering(
+    respondWith(
       message(Buffer.from('a')),
       { 'grpc-status': '7', 'grpc-message': 'etcdserver: permission%20denied' },
       9,
@@ -76,12 +76,12 @@ it.each<[string, (stream: ServerHttp2Stream) => void, RegExp]>([
   ],
   [
     'a stream that ends in the middle of a message is an error',
-    answering(message(several[2]!).subarray(0, 500), { 'grpc-status': '0' }, 9),
+    respondWith(message(several[2]!).subarray(0, 500), { 'grpc-status': '0' }, 9),
     /^14 UNAVAILABLE: .*in the middle of a message/,
   ],
   [
     'a stream that ends without a status is an error',
-    answering(message(several[2]!), {}, 9_999),
+    respondWith(message(several[2]!), {}, 9_999),
     /^14 UNAVAILABLE: .*cut off/,
   ],
   [
@@ -94,7 +94,7 @@ it.each<[string, (stream: ServerHttp2Stream) => void, RegExp]>([
   ],
   [
     'a response that is not gRPC is an error',
-    answering(Buffer.from('<!DOCTYPE html>'), { 'grpc-status': '0' }, 99),
+    respondWith(Buffer.from('<!DOCTYPE html>'), { 'grpc-status': '0' }, 99),
     /^2 UNKNOWN/,
   ],
 ])('%s', async (_what, answer, why) => {

@@ -19,7 +19,7 @@ const limits: LinkLimits = {
   pingMs: 100,
 };
 /** For tests that wait for the handshake timeout. */
-const impatient: LinkLimits = { ...limits, handshakeMsMax: 2_000 };
+const shortHandshakeLimits: LinkLimits = { ...limits, handshakeMsMax: 2_000 };
 
 let dir: string;
 interface Pair {
@@ -53,9 +53,9 @@ describe('a link', () => {
     const channel = await dialLink(options());
     const remote = await arrived;
     expect(channel.exportKey('EXPORTER-test', 32)).toEqual(remote.exportKey('EXPORTER-test', 32));
-    const heard = new Promise<string>((resolve) => remote.onFrame(resolve));
+    const received = new Promise<string>((resolve) => remote.onFrame(resolve));
     channel.send('hello');
-    expect(await heard).toBe('hello');
+    expect(await received).toBe('hello');
     const answer = new Promise<string>((resolve) => channel.onFrame(resolve));
     remote.send('welcome');
     expect(await answer).toBe('welcome');
@@ -211,10 +211,10 @@ it('a listener presents a replaced certificate to the next client', async () => 
 it('a client that never finishes the handshake is dropped at the configured timeout', async () => {
   const setSocketTimeout = vi.spyOn(Socket.prototype, 'setTimeout');
   onTestFinished(() => setSocketTimeout.mockRestore());
-  await serve(impatient);
+  await serve(shortHandshakeLimits);
   const socket = connectTcp(running!.port, '127.0.0.1');
   await new Promise((resolve) => socket.once('close', resolve).resume());
-  expect(setSocketTimeout.mock.calls.map(([ms]) => ms)).toContain(impatient.handshakeMsMax);
+  expect(setSocketTimeout.mock.calls.map(([ms]) => ms)).toContain(shortHandshakeLimits.handshakeMsMax);
 });
 
 /** Starts the listener. `arrived` resolves with the first accepted channel. */

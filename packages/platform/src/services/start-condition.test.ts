@@ -54,12 +54,12 @@ function world() {
     writeFileSync(wal(segment), '');
     write(segment, `the head of ${segment}`);
   }
-  const clear = async (id = bootId) =>
+  const markDiskVerified = async (id = bootId) =>
     writeFileSync(
       unit.diskVerifiedFile,
       diskVerifiedText({ bootId: id, mark: await readWalMark(linuxFiles, unit, '8e9e05c52164694d') }),
     );
-  return { unit, at, wal, write, clear };
+  return { unit, at, wal, write, clear: markDiskVerified };
 }
 
 /**
@@ -79,7 +79,7 @@ function runHooks(unit: EtcdUnit, setting: string, variables: Record<string, str
   });
 }
 
-function bySystemd(unit: EtcdUnit, variables?: Record<string, string>): 'met' | 'unmet' {
+function conditionBySystemd(unit: EtcdUnit, variables?: Record<string, string>): 'met' | 'unmet' {
   return runHooks(unit, 'ExecStartPre', variables) ? 'met' : 'unmet';
 }
 
@@ -100,10 +100,10 @@ test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
   [
     'an older copy has replaced the data directory',
     'unmet',
-    async ({ at, unit, write, clear }) => {
+    async ({ at, unit, write, clear: markDiskVerified }) => {
       cpSync(unit.dataDir, at('copy'), { recursive: true });
       write(segments[1]!, 'acknowledged');
-      await clear();
+      await markDiskVerified();
       rmSync(unit.dataDir, { recursive: true });
       renameSync(at('copy'), unit.dataDir);
     },
@@ -111,10 +111,10 @@ test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
   [
     'an older WAL was copied into the same directory',
     'unmet',
-    async ({ at, wal, write, clear }) => {
+    async ({ at, wal, write, clear: markDiskVerified }) => {
       cpSync(wal(), at('copy'), { recursive: true });
       write(segments[1]!, 'acknowledged');
-      await clear();
+      await markDiskVerified();
       cpSync(at('copy'), wal(), { recursive: true });
     },
   ],
@@ -130,9 +130,9 @@ test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
   [
     'a bit is flipped in the middle of the WAL',
     'unmet',
-    async ({ wal, write, clear }) => {
+    async ({ wal, write, clear: markDiskVerified }) => {
       write(segments[1]!, 'acknowledged'.repeat(1_000));
-      await clear();
+      await markDiskVerified();
       const bytes = readFileSync(wal(segments[1]!));
       bytes[5_000]! ^= 1;
       writeFileSync(wal(segments[1]!), bytes);
@@ -157,51 +157,51 @@ test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
   [
     'the WAL is empty and there is a first-start permit',
     'met',
-    async ({ unit, clear }) => {
+    async ({ unit, clear: markDiskVerified }) => {
       rmSync(join(unit.dataDir, 'member'), { recursive: true });
       mkdirSync(join(unit.dataDir, 'member', 'wal'), { recursive: true });
-      await clear();
+      await markDiskVerified();
       writeFileSync(unit.firstStartPermitFile, '');
     },
   ],
 ])('if %s, the start condition is %s', async (_what, expected, change) => {
-  const made = world();
-  await made.clear();
-  await change(made);
-  expect((await startCondition(linuxFiles, made.unit, async () => bootId)).kind).toBe(expected);
-  expect(bySystemd(made.unit)).toBe(expected);
+  const fixture = world();
+  await fixture.clear();
+  await change(fixture);
+  expect((await startCondition(linuxFiles, fixture.unit, async () => bootId)).kind).toBe(expected);
+  expect(conditionBySystemd(fixture.unit)).toBe(expected);
 });
 
 test('a manually created disk-verified file lets systemd start etcd on the existing WAL', async () => {
-  const { unit, wal, clear } = world();
-  await clear();
+  const { unit, wal, clear: markDiskVerified } = world();
+  await markDiskVerified();
   rmSync(wal(segments[1]!));
   writeFileSync(unit.diskVerifiedFile, '');
-  expect(bySystemd(unit)).toBe('met');
+  expect(conditionBySystemd(unit)).toBe('met');
 });
 
 describe.runIf(process.platform === 'linux')('after a stop, without the agent', () => {
   /** Stops an etcd that has written past the WAL mark. `meanwhile` runs while etcd has its WAL open. */
   async function stopped(
-    meanwhile: (made: World) => unknown = () => {},
+    meanwhile: (fixture: World) => unknown = () => {},
     variables: Record<string, string> = {},
   ) {
-    const made = world();
-    await made.clear();
-    cpSync(made.wal(), made.at('older'), { recursive: true });
-    made.write(segments[1]!, 'acknowledged');
-    const open = openSync(made.wal(segments[1]!), 'r');
-    meanwhile(made);
-    runHooks(made.unit, 'ExecStop', { MAINPID: String(process.pid) });
+    const fixture = world();
+    await fixture.clear();
+    cpSync(fixture.wal(), fixture.at('older'), { recursive: true });
+    fixture.write(segments[1]!, 'acknowledged');
+    const open = openSync(fixture.wal(segments[1]!), 'r');
+    meanwhile(fixture);
+    runHooks(fixture.unit, 'ExecStop', { MAINPID: String(process.pid) });
     closeSync(open);
-    runHooks(made.unit, 'ExecStopPost', {
+    runHooks(fixture.unit, 'ExecStopPost', {
       JOB: 'stop',
       SERVICE_RESULT: 'success',
       EXIT_CODE: 'killed',
       ...variables,
     });
-    expect(existsSync(made.unit.diskVerifiedFile)).toBe(false);
-    return made;
+    expect(existsSync(fixture.unit.diskVerifiedFile)).toBe(false);
+    return fixture;
   }
   const contradicts = async ({ unit, wal }: World) =>
     contradictsStopMark(linuxFiles, { ...unit, walDir: wal() }, await currentBootId());
@@ -209,45 +209,45 @@ describe.runIf(process.platform === 'linux')('after a stop, without the agent', 
   test.each([{}, { JOB: 'restart' }, { SERVICE_RESULT: 'signal' }])(
     'etcd can start once on unchanged data: %j',
     async (variables) => {
-      const made = await stopped(undefined, variables);
-      expect(await contradicts(made)).toBe(false);
-      expect(bySystemd(made.unit)).toBe('met');
-      rmSync(made.unit.diskVerifiedFile);
-      expect(bySystemd(made.unit)).toBe('unmet');
+      const fixture = await stopped(undefined, variables);
+      expect(await contradicts(fixture)).toBe(false);
+      expect(conditionBySystemd(fixture.unit)).toBe('met');
+      rmSync(fixture.unit.diskVerifiedFile);
+      expect(conditionBySystemd(fixture.unit)).toBe('unmet');
     },
   );
 
   test('a start on a copy that lacks the last write is refused until the current data is restored', async () => {
-    const made = await stopped();
-    const { unit, at, wal } = made;
+    const fixture = await stopped();
+    const { unit, at, wal } = fixture;
     cpSync(wal(), at('newest'), { recursive: true });
     cpSync(at('older'), wal(), { recursive: true });
     // The agent can write the file again just after the hook has renamed it.
     cpSync(stopFiles(unit.diskVerifiedFile).suspended, unit.diskVerifiedFile);
-    expect(await contradicts(made)).toBe(true);
-    expect(bySystemd(unit)).toBe('unmet');
+    expect(await contradicts(fixture)).toBe(true);
+    expect(conditionBySystemd(unit)).toBe('unmet');
     runHooks(unit, 'ExecStopPost', { JOB: 'start', SERVICE_RESULT: 'exit-code' });
-    expect(bySystemd(unit)).toBe('unmet');
+    expect(conditionBySystemd(unit)).toBe('unmet');
     cpSync(at('newest'), wal(), { recursive: true });
-    expect(bySystemd(unit)).toBe('met');
+    expect(conditionBySystemd(unit)).toBe('met');
   });
 
   test("an operator's approval overrides the stop mark", async () => {
     const { unit, at, wal } = await stopped();
     cpSync(at('older'), wal(), { recursive: true });
     writeFileSync(unit.diskVerifiedFile, '\n');
-    expect(bySystemd(unit)).toBe('met');
+    expect(conditionBySystemd(unit)).toBe('met');
   });
 
   test('a start is refused if the configuration names another data or WAL directory', async () => {
     const { unit, at } = await stopped();
-    expect(bySystemd(unit, { ETCD_DATA_DIR: at('other') })).toBe('unmet');
-    expect(bySystemd(unit, { ETCD_WAL_DIR: at('older') })).toBe('unmet');
+    expect(conditionBySystemd(unit, { ETCD_DATA_DIR: at('other') })).toBe('unmet');
+    expect(conditionBySystemd(unit, { ETCD_WAL_DIR: at('older') })).toBe('unmet');
     writeFileSync(unit.diskVerifiedFile, '\n');
-    expect(bySystemd(unit, { ETCD_DATA_DIR: at('other') })).toBe('unmet');
+    expect(conditionBySystemd(unit, { ETCD_DATA_DIR: at('other') })).toBe('unmet');
   });
 
-  test.each<[string, (made: World) => unknown, Record<string, string>?]>([
+  test.each<[string, (fixture: World) => unknown, Record<string, string>?]>([
     ['the agent ordered the stop', ({ unit }) => rmSync(unit.diskVerifiedFile)],
     ['etcd exited by itself with status 0', () => {}, { JOB: '' }],
     [
@@ -258,6 +258,6 @@ describe.runIf(process.platform === 'linux')('after a stop, without the agent', 
       },
     ],
   ])('a start is refused if %s', async (_what, meanwhile, variables) => {
-    expect(bySystemd((await stopped(meanwhile, variables)).unit)).toBe('unmet');
+    expect(conditionBySystemd((await stopped(meanwhile, variables)).unit)).toBe('unmet');
   });
 });

@@ -19,7 +19,7 @@ const isRoot = process.getuid?.() === 0;
  * Records its PID, then acts according to ETCD_BEHAVIOUR. `polite` records SIGTERM immediately. `stubborn` spawns
  * children and ignores SIGTERM. Both report when they are ready for the signal.
  */
-const standIn = `#!/bin/sh
+const fakeEtcd = `#!/bin/sh
 echo $$ >> "$ETCD_STARTS"
 env > "$ETCD_STARTS.env"
 id -u > "$ETCD_STARTS.uid"
@@ -36,7 +36,7 @@ function world(behaviour = 'run', given: 'permit' | 'wal' | 'nothing' = 'permit'
   const directory = temporaryDirectory();
   chmodSync(directory, 0o777);
   const at = (name: string) => join(directory, name);
-  writeFileSync(at('etcd'), standIn, { mode: 0o755 });
+  writeFileSync(at('etcd'), fakeEtcd, { mode: 0o755 });
   writeFileSync(at('etcd.conf'), `ETCD_STARTS="${at('starts')}"\nETCD_BEHAVIOUR="${behaviour}"\n`);
   const unit: EtcdUnit = {
     binary: at('etcd'),
@@ -63,7 +63,7 @@ function world(behaviour = 'run', given: 'permit' | 'wal' | 'nothing' = 'permit'
       ? JSON.parse(readFileSync(stateFile, 'utf8')).child?.identity?.pid
       : undefined;
     for (const pid of [...starts(), ...(recorded === undefined ? [] : [recorded])]) {
-      await end(pid);
+      await killAndWait(pid);
     }
   });
   const open = async () => {
@@ -81,7 +81,7 @@ function world(behaviour = 'run', given: 'permit' | 'wal' | 'nothing' = 'permit'
 }
 
 /** Kills a process that this test started and waits for it to exit. Only the stand-ins are session leaders. */
-async function end(pid: number): Promise<void> {
+async function killAndWait(pid: number): Promise<void> {
   await eventually(async () => {
     if ((await processStat(pid))?.sessionId !== pid) {
       return true;
@@ -226,14 +226,14 @@ test('an etcd that ignores SIGTERM is killed after the grace period', async () =
   await manager.start();
   await eventually(async () => existsSync(at('starts.ready')));
   // Subscribe instead of polling, because this state lasts only as long as the stop.
-  const heard: ServiceState[] = [];
+  const notified: ServiceState[] = [];
   manager.onChange(() => {
-    void manager.observe().then((state) => heard.push(state));
+    void manager.observe().then((state) => notified.push(state));
   });
   const startedMs = performance.now();
   await manager.stop(400);
   expect(performance.now() - startedMs).toBeGreaterThanOrEqual(400);
-  expect(heard[0]).toEqual({ kind: 'deactivating', pid: starts()[0] });
+  expect(notified[0]).toEqual({ kind: 'deactivating', pid: starts()[0] });
   expect(await running()).toEqual([]);
 });
 
@@ -281,13 +281,13 @@ test('a restart kills a running etcd without SIGTERM and starts it again', async
 test('a listener is notified of every state change until it unsubscribes', async () => {
   const { unit, open } = world();
   const manager = await open();
-  const heard: ServiceState['kind'][] = [];
-  const deaf = manager.onChange(() => {
+  const notified: ServiceState['kind'][] = [];
+  const unsubscribeFailing = manager.onChange(() => {
     throw new Error('a failing listener must not affect etcd');
   });
   // Listeners run after the state has changed, so observe returns the new state.
   const unsubscribe = manager.onChange(() => {
-    void manager.observe().then((state) => heard.push(state.kind));
+    void manager.observe().then((state) => notified.push(state.kind));
   });
   await manager.install(unit);
   await manager.start();
@@ -297,7 +297,7 @@ test('a listener is notified of every state change until it unsubscribes', async
   await manager.stop(5_000);
   rmSync(unit.firstStartPermitFile);
   await manager.start();
-  expect(withoutRepeats(heard)).toEqual([
+  expect(withoutRepeats(notified)).toEqual([
     'active',
     'restarting',
     'active',
@@ -307,10 +307,10 @@ test('a listener is notified of every state change until it unsubscribes', async
     'conditionFailed',
   ]);
   unsubscribe();
-  deaf();
+  unsubscribeFailing();
   await manager.stop(1_000);
   await delay(0);
-  expect(heard.at(-1)).toBe('conditionFailed');
+  expect(notified.at(-1)).toBe('conditionFailed');
 });
 
 const withoutRepeats = <T>(list: readonly T[]) => list.filter((each, index) => each !== list[index - 1]);
@@ -393,7 +393,7 @@ test('if the agent is killed before spawning etcd, the next one starts it only o
   await expect(first.line()).rejects.toThrow();
   expect(starts()).toEqual([]);
   const manager = await open();
-  expect(await manager.observe()).toEqual(unwatchedEnd);
+  expect(await manager.observe()).toEqual(unsupervisedExit);
   await delay(300);
   expect(starts()).toEqual([]);
   await manager.start();
@@ -403,7 +403,7 @@ test('if the agent is killed before spawning etcd, the next one starts it only o
   expect(starts()).toHaveLength(1);
 });
 
-const unwatchedEnd = {
+const unsupervisedExit = {
   kind: 'inactive',
   result: 'ended while nobody watched',
   stoppedCleanly: false,
@@ -417,10 +417,10 @@ test('an etcd that exited while no agent was running stays enabled but is not re
   await first.start();
   await eventually(async () => starts().length === 1);
   await first.close();
-  await Promise.all((await running()).map(end));
+  await Promise.all((await running()).map(killAndWait));
   for (let agents = 0; agents < 2; agents += 1) {
     const next = await open();
-    expect(await next.observe()).toEqual(unwatchedEnd);
+    expect(await next.observe()).toEqual(unsupervisedExit);
     await delay(300);
     await next.close();
   }
@@ -443,7 +443,7 @@ test('an adopted etcd is restarted when it exits', async () => {
   await eventually(async () => starts().length === 1);
   await first.close();
   const second = await open();
-  await Promise.all((await running()).map(end));
+  await Promise.all((await running()).map(killAndWait));
   await eventually(async () => starts().length === 2);
   await until(second, 'active');
 });
@@ -494,7 +494,7 @@ test('repeatedly killing the agent at random moments never leaves two etcd proce
     const alive = await running();
     expect(alive.length).toBeLessThanOrEqual(1);
     if (round % 3 === 2) {
-      await Promise.all(alive.map(end));
+      await Promise.all(alive.map(killAndWait));
     }
   }
   const manager = await open();
@@ -520,7 +520,7 @@ test("an unrelated process that reuses etcd's PID is neither adopted nor killed"
   const child = { kind: 'running', marker: 'm', identity, startedAt: new Date().toISOString() };
   writeFileSync(stateFile, JSON.stringify({ schema: 1, unit, wanted: true, child }));
   const manager = await open();
-  expect(await manager.observe()).toEqual(unwatchedEnd);
+  expect(await manager.observe()).toEqual(unsupervisedExit);
   await manager.start();
   const state = await until(manager, 'active');
   expect(state.pid).not.toBe(identity.pid);

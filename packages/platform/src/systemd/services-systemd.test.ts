@@ -150,27 +150,27 @@ test('the cached state is refreshed when it expires, after a start, and when etc
       return exited(`${loaded}ActiveState=${kind}\nMainPID=${etcd.pid}\n`);
     },
   });
-  const glances = async (count: number) => {
+  const countQueries = async (count: number) => {
     const before = asked;
     for (let each = 0; each < count; each += 1)
       expect(await services.observeCached()).toMatchObject({ kind, pid: etcd.pid });
     return asked - before;
   };
-  expect(await glances(3)).toBe(1);
+  expect(await countQueries(3)).toBe(1);
   await clock.sleep(observationAgeMsMax);
-  expect(await glances(3)).toBe(0);
+  expect(await countQueries(3)).toBe(0);
   await clock.sleep(1);
-  expect(await glances(3)).toBe(1);
+  expect(await countQueries(3)).toBe(1);
   await services.start();
-  expect(await glances(3)).toBe(1);
+  expect(await countQueries(3)).toBe(1);
   kind = 'activating';
   await clock.sleep(observationAgeMsMax + 1);
-  expect(await glances(2)).toBe(2);
+  expect(await countQueries(2)).toBe(2);
   kind = 'active';
-  expect(await glances(2)).toBe(1);
+  expect(await countQueries(2)).toBe(1);
   etcd.kill('SIGKILL');
   await once(etcd, 'exit');
-  expect(await glances(2)).toBe(2);
+  expect(await countQueries(2)).toBe(2);
 });
 
 test('the cached state is discarded when the unit is masked, and when a full observation disagrees', async () => {
@@ -355,7 +355,7 @@ test.each([
   ['it is still stopping', 'deactivating', expect.stringContaining('not loaded')],
 ])(
   'a failed systemctl kill is an error only if etcd is still running: %s',
-  async (_what, left, complaint) => {
+  async (_what, left, expectedError) => {
     let active = 'deactivating';
     const services = systemdServices({
       clock: skippingClock(),
@@ -371,7 +371,7 @@ test.each([
       () => undefined,
       (error: Error) => error.message,
     );
-    expect(outcome).toEqual(complaint);
+    expect(outcome).toEqual(expectedError);
   },
 );
 

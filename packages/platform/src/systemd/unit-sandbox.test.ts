@@ -7,7 +7,7 @@ import { renderBaseUnit, renderDropIn } from './unit-file.js';
 import { renderSandbox, sandboxFileName } from './unit-sandbox.js';
 
 const dataDir = '/var/lib/etcd/default.etcd';
-const closing = (text: string) =>
+const pathRestrictions = (text: string) =>
   text.split('\n').filter((line) => /^(Protect(System|Home)|PrivateTmp)=/.test(line));
 
 test.each([
@@ -17,8 +17,8 @@ test.each([
   [{ dataDir: '/home/etcd/data' }, ['ProtectSystem=full', 'PrivateTmp=yes']],
   [{ dataDir: '/usr/local/etcd' }, ['ProtectHome=yes', 'PrivateTmp=yes']],
   [{ dataDir, walDir: '/var/tmp/wal' }, ['ProtectSystem=full', 'ProtectHome=yes']],
-])('the sandbox omits settings that would block the data or WAL directory: %j', (places, settings) => {
-  expect(closing(renderSandbox(places))).toEqual(settings);
+])('the sandbox omits settings that would block the data or WAL directory: %j', (directories, settings) => {
+  expect(pathRestrictions(renderSandbox(directories))).toEqual(settings);
 });
 
 test('every line is a setting with a plain value, or a comment', () => {
@@ -36,12 +36,14 @@ test.runIf(analyze.kind === 'exited')('systemd-analyze verify accepts every sand
   mkdirSync(join(directory, 'etcd.service.d'));
   write('etcd.service', renderBaseUnit(unit));
   write('etcd.service.d/zz-etcd-agent.conf', renderDropIn(unit));
-  const complaints = async (text: string) => {
+  const verifyWarnings = async (text: string) => {
     write(`etcd.service.d/${sandboxFileName}`, text);
     const args = ['verify', '--man=no', join(directory, 'etcd.service')];
     const { stderr } = await runProgram('systemd-analyze', args, { timeoutMs: 120_000 });
     return stderr.split('\n').filter((line) => line.includes('sandbox.conf'));
   };
-  expect(await complaints(renderSandbox(unit))).toEqual([]);
-  expect(await complaints(renderSandbox(unit).replace('ProtectClock=', 'ProtectClocks='))).toHaveLength(1);
+  expect(await verifyWarnings(renderSandbox(unit))).toEqual([]);
+  expect(await verifyWarnings(renderSandbox(unit).replace('ProtectClock=', 'ProtectClocks='))).toHaveLength(
+    1,
+  );
 });

@@ -22,7 +22,7 @@ const table = defineMethods({
 type Table = typeof table;
 
 /** Timers that the test fires manually. */
-class HandTimers implements PeerTimers {
+class ManualTimers implements PeerTimers {
   private readonly waiting = new Set<{ ms: number; fire: () => void }>();
   start(ms: number, fire: () => void) {
     const timer = { ms, fire };
@@ -32,7 +32,7 @@ class HandTimers implements PeerTimers {
   get count(): number {
     return this.waiting.size;
   }
-  pass(ms: number): void {
+  advance(ms: number): void {
     for (const timer of [...this.waiting].filter((each) => each.ms <= ms)) {
       this.waiting.delete(timer);
       timer.fire();
@@ -48,7 +48,7 @@ interface Setup {
 
 function link({ role = 'coordinator', handlers = {}, events = {} }: Setup = {}) {
   const [near, far] = channelPair();
-  const timers = new HandTimers();
+  const timers = new ManualTimers();
   const stop = vi.fn(async () => ({}));
   const caller = rpcClient(near, table, timers);
   const own: Handlers<Table, undefined> = { 'echo.text': async ({ text }) => ({ text }), 'etcd.stop': stop };
@@ -90,9 +90,9 @@ describe('a call', () => {
   });
 
   it('receives an oversized fault message truncated, and the link stays open', async () => {
-    const endless = 'x'.repeat(100_000);
+    const oversized = 'x'.repeat(100_000);
     const { caller, near } = link({
-      handlers: { 'etcd.stop': () => Promise.reject(new Fault('failed', endless, endless)) },
+      handlers: { 'etcd.stop': () => Promise.reject(new Fault('failed', oversized, oversized)) },
     });
     await expect(caller.call('etcd.stop', {})).rejects.toMatchObject({
       kind: 'failed',
@@ -145,8 +145,8 @@ describe('a call', () => {
     });
     const call = caller.call('etcd.stop', {}, 1_000);
     await settled();
-    timers.pass(999);
-    timers.pass(1_000);
+    timers.advance(999);
+    timers.advance(1_000);
     await expect(call).rejects.toMatchObject({ name: 'LinkError', kind: 'timeout' });
     answer();
     await settled();

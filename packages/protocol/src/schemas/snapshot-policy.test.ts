@@ -8,7 +8,8 @@ const snapshot = (hoursAgo: number, verified = true) => ({
   at: new Date(now - hoursAgo * hourMs).toISOString(),
   verified: verified ? {} : null,
 });
-const hoursOf = (going: readonly { at: string }[]) => going.map(({ at }) => (now - Date.parse(at)) / hourMs);
+const hoursOf = (pruned: readonly { at: string }[]) =>
+  pruned.map(({ at }) => (now - Date.parse(at)) / hourMs);
 
 it.each<[string, [number, boolean?][], number[]]>([
   ['prunes the oldest snapshots above the count limit', [[1], [2], [3], [4]], [4, 3]],
@@ -25,9 +26,9 @@ it.each<[string, [number, boolean?][], number[]]>([
   ],
   ['keeps unverified snapshots newer than the newest verified one', [[1, false], [2], [3]], []],
   ['prunes unverified snapshots older than a verified one', [[1], [2, false], [3]], [2]],
-])('snapshot retention %s', (_what, all, going) => {
+])('snapshot retention %s', (_what, all, pruned) => {
   const list = all.map(([hours, verified]) => snapshot(hours, verified));
-  expect(hoursOf(snapshotsToPrune(list, { keep: 2, maxAgeMs: 72 * hourMs }, now))).toEqual(going);
+  expect(hoursOf(snapshotsToPrune(list, { keep: 2, maxAgeMs: 72 * hourMs }, now))).toEqual(pruned);
 });
 
 it('a snapshot is pruned only if another verified one is at least as recent', () => {

@@ -14,7 +14,7 @@ export class Clients {
   /** Must be able to connect at any moment. */
   valid: Client[] = [];
   /** Revoked, or issued by a CA that is no longer trusted. */
-  readonly barred: Client[] = [];
+  readonly denied: Client[] = [];
   /** Successful connections. */
   connections = 0;
   private serial = 0;
@@ -97,10 +97,10 @@ export class Clients {
   }
 
   /** The clients get the current CA file, so that only the member can refuse the connection. etcdctl would retry until its timeout. */
-  async expectBarred(): Promise<void> {
-    if (this.barred.length === 0) return;
+  async expectDenied(): Promise<void> {
+    if (this.denied.length === 0) return;
     const caFile = (await this.site.cluster.etcdctlVariables()).ETCDCTL_CACERT!;
-    for (const [client, member] of this.pairs(this.barred)) {
+    for (const [client, member] of this.pairs(this.denied)) {
       const { result, output } = await this.connect('curl', { ...client, caFile }, member, 5);
       if (result === 'written' || result === 'connected')
         throw new Error(`a revoked or distrusted client is accepted: ${output}`);

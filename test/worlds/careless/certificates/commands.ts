@@ -19,7 +19,7 @@ export interface Command {
   readonly args: readonly string[];
   readonly mustBeRefused?: true;
   /** Clients that may lose access once the command starts, and must have lost it after `complete`. */
-  readonly bars?: readonly Client[];
+  readonly denies?: readonly Client[];
   /** The operator's remaining steps. */
   complete?(): Promise<unknown>;
 }
@@ -68,14 +68,14 @@ async function rotate(draft: Draft): Promise<Command> {
 async function stolen(draft: Draft): Promise<Command> {
   const { operator } = draft;
   await chooseSuccessor(draft);
-  const bars = [...operator.clients.valid, await operator.clients.copyOperator()];
-  return { args: [...rotateCa, '--stolen'], bars, complete: () => issueAll(operator) };
+  const denies = [...operator.clients.valid, await operator.clients.copyOperator()];
+  return { args: [...rotateCa, '--stolen'], denies, complete: () => issueAll(operator) };
 }
 
 function finish({ operator, model }: Draft): Command {
-  const bars = model.previous!.clients;
+  const denies = model.previous!.clients;
   model.previous = undefined;
-  return { args: [...rotateCa, '--finish'], bars, complete: () => operator.must(restartPending) };
+  return { args: [...rotateCa, '--finish'], denies, complete: () => operator.must(restartPending) };
 }
 
 export function abort({ operator, model, chance }: Draft): Command {
@@ -97,10 +97,10 @@ export function abort({ operator, model, chance }: Draft): Command {
 async function revoke({ operator, chance }: Draft): Promise<Command> {
   const { clients } = operator;
   if (chance.happens(0.3))
-    return { args: ['certs', 'revoke', '--operator'], bars: [await clients.copyOperator()] };
+    return { args: ['certs', 'revoke', '--operator'], denies: [await clients.copyOperator()] };
   const name = chance.pick(applications);
-  const bars = clients.valid.filter((client) => client.name === name);
-  return { args: ['certs', 'revoke', name], bars, complete: () => operator.issue(name) };
+  const denies = clients.valid.filter((client) => client.name === name);
+  return { args: ['certs', 'revoke', name], denies, complete: () => operator.issue(name) };
 }
 
 async function auth({ operator, model }: Draft): Promise<Command> {

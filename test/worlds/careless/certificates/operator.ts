@@ -40,7 +40,7 @@ export class Operator {
         throw new Error('init failed, but stored the topology');
       return 'init';
     }
-    await cluster.giveTokens(nodes.map(({ name }) => name));
+    await cluster.installTokens(nodes.map(({ name }) => name));
     await cluster.startAgents(nodes);
     if ((await this.logged(['bootstrap', '--yes'])).outcome.code !== 0) {
       if (nodes.some(({ dataDir }) => existsSync(join(dataDir, 'member'))))

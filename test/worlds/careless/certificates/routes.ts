@@ -40,12 +40,12 @@ async function rotateAndFinish(trial: Trial): Promise<Verdict> {
   const verdict = await rotate(trial);
   if (verdict !== 'works') return verdict;
   if (trial.role === 'etcdCa') {
-    clients.barred.push(clients.valid.shift()!);
+    clients.denied.push(clients.valid.shift()!);
     await operator.must(rotateCa('--finish'));
   }
   await operator.must(restartPending);
   await clients.expectAccepted();
-  await clients.expectBarred();
+  await clients.expectDenied();
   return renewAndLeave(trial);
 }
 

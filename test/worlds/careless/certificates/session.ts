@@ -51,7 +51,7 @@ export class CertificateSession {
 
     if (chance.happens(0.2)) await operator.must([...args, '--dry-run']);
     if (chance.happens(0.15) && hasPrompt(args)) await this.disturb('declined prompt', args, chance);
-    operator.clients.release(command.bars ?? []);
+    operator.clients.release(command.denies ?? []);
     const stage = operator.stage;
     const { outcome, effect, changes } = await this.disturb(
       drawRow(chance, disturbanceWeights)[0],
@@ -74,14 +74,14 @@ export class CertificateSession {
     return { version, command: name, effect, outcome: effect === 'killed' ? effect : ending };
   }
 
-  private async conclude({ bars = [], complete }: Command, chance: SimChance): Promise<void> {
+  private async conclude({ denies: bars = [], complete }: Command, chance: SimChance): Promise<void> {
     const { operator, inspector, model } = this;
     const { clients } = operator;
     await complete?.();
     if (operator.stage !== (model.previous && 'overlapping'))
       throw new Error(`the rotation is at stage ${operator.stage}`);
-    clients.barred.push(...bars);
-    await clients.expectBarred();
+    clients.denied.push(...bars);
+    await clients.expectDenied();
     // A crash also loads pending trust, so most commands leave that to the next one.
     if (chance.stream('crash').happens(0.2))
       await clients.whileConnecting(() => inspector.expectCrashTolerance());

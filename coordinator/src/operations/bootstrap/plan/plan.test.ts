@@ -7,10 +7,10 @@ import {
   healthy,
   linked,
   nodeAddresses,
+  observationOf,
   otherBootstrap,
   ourBootstrap,
   recordOf,
-  snapshotOf,
 } from '../../../testing/situations.js';
 import { type BootstrapStep, planBootstrap } from './plan.js';
 import type { NodeSituation, Situation } from './situation.js';
@@ -38,7 +38,7 @@ const hasWal = (node: NodeSituation) =>
   node.snapshot.dataDir.wal.kind === 'present';
 
 /** Nodes that are allowed to have no data: deliberately removed nodes, and reinstalled nodes waiting to rejoin. */
-const excused = ({ record }: Situation): readonly string[] => [
+const allowedWithoutData = ({ record }: Situation): readonly string[] => [
   ...(record?.unwanted ?? []),
   ...(record?.replaces ?? []).map(({ node }) => node),
 ];
@@ -93,7 +93,7 @@ describe('a bootstrap plan for any situation', () => {
         );
         for (const { nodeAddress } of lost)
           expect(nodesOf(situation, 'start')).not.toContain(nodeAddress.name);
-        if (lost.some(({ nodeAddress }) => !excused(situation).includes(nodeAddress.name)))
+        if (lost.some(({ nodeAddress }) => !allowedWithoutData(situation).includes(nodeAddress.name)))
           expect(planBootstrap(situation).kind).toBe('refuse');
       }),
       runs,
@@ -108,7 +108,7 @@ describe('a bootstrap plan for any situation', () => {
           const served = situation.everStarted.includes(node.nodeAddress.name);
           if (node.kind !== 'linked' || !served || hasWal(node) || running(node)) continue;
           expect(nodesOf(situation, 'start')).not.toContain(node.nodeAddress.name);
-          if (!excused(situation).includes(node.nodeAddress.name))
+          if (!allowedWithoutData(situation).includes(node.nodeAddress.name))
             expect(planBootstrap(situation).kind).toBe('refuse');
         }
       }),
@@ -205,8 +205,8 @@ describe('a bootstrap plan for any situation', () => {
   it('generates a new cluster token only if there is no record or on a reset', () => {
     fc.assert(
       fc.property(anySituation, (situation) => {
-        const anew = steps(situation).some((step) => step.kind === 'record' && step.what === 'new');
-        if (anew) expect(situation.record === undefined || situation.reset).toBe(true);
+        const hasNewToken = steps(situation).some((step) => step.kind === 'record' && step.what === 'new');
+        if (hasNewToken) expect(situation.record === undefined || situation.reset).toBe(true);
       }),
       runs,
     );
@@ -217,7 +217,7 @@ describe('a bootstrap plan for any situation', () => {
       fc.property(anySituation, (situation) => {
         const { record } = situation;
         if (record === undefined || situation.reset) return;
-        const stranger = situation.nodes.some(
+        const hasConflict = situation.nodes.some(
           (node) =>
             node.kind === 'linked' &&
             (node.generation > record.generation ||
@@ -225,7 +225,7 @@ describe('a bootstrap plan for any situation', () => {
                 node.snapshot.spec.bootstrapId !== record.bootstrapId &&
                 node.snapshot.spec.generation >= record.generation)),
         );
-        if (stranger) expect(planBootstrap(situation).kind).toBe('refuse');
+        if (hasConflict) expect(planBootstrap(situation).kind).toBe('refuse');
       }),
       runs,
     );
@@ -274,7 +274,7 @@ describe('a reinstalled host', () => {
   const situation = (change: Partial<Situation>): Situation => ({
     ...healthy(3),
     nodes: all.map((nodeAddress, index) =>
-      linked(snapshotOf(nodeAddress, record, index === 1 ? fresh : {}), nodeAddress),
+      linked(observationOf(nodeAddress, record, index === 1 ? fresh : {}), nodeAddress),
     ),
     ...change,
   });
@@ -303,7 +303,7 @@ it("data loss on one node of a bootstrapped cluster is refused and left to that 
     dataDir: { kind: 'missing' },
   };
   const nodes = all.map((nodeAddress, index) =>
-    linked(snapshotOf(nodeAddress, record, index === 2 ? gone : {}), nodeAddress),
+    linked(observationOf(nodeAddress, record, index === 2 ? gone : {}), nodeAddress),
   );
   const plan = planBootstrap(healthy(3, { nodes }));
   expect(plan.kind === 'refuse' && plan.refusals.map(({ next }) => next)).toEqual([
@@ -319,7 +319,7 @@ it('data loss on a majority of a bootstrapped cluster is refused with advice to 
     dataDir: { kind: 'missing' },
   };
   const nodes = all.map((nodeAddress, index) =>
-    linked(snapshotOf(nodeAddress, record, index > 0 ? gone : {}), nodeAddress),
+    linked(observationOf(nodeAddress, record, index > 0 ? gone : {}), nodeAddress),
   );
   const plan = planBootstrap(healthy(3, { nodes }));
   expect(plan.kind === 'refuse' && plan.refusals.map(({ next }) => next)).toEqual([
@@ -375,7 +375,7 @@ describe('the bootstrap plan', () => {
     ['that has no peer certificate', { certificates: [] }],
   ])('issues certificates, without restarting etcd, to a running node %s', (_what, change) => {
     const nodes = three.map((nodeAddress, index) =>
-      linked(snapshotOf(nodeAddress, recordOf(three, true), index === 1 ? change : {}), nodeAddress),
+      linked(observationOf(nodeAddress, recordOf(three, true), index === 1 ? change : {}), nodeAddress),
     );
     const resumed = situation(nodes, {});
     expect(kinds(resumed)).toEqual(['certify', 'verify']);
@@ -385,7 +385,7 @@ describe('the bootstrap plan', () => {
   it('only verifies if nodes have damaged files that their agents can rewrite', () => {
     const damaged: Partial<NodeObservation> = { files: { kind: 'damaged', which: ['/etc/etcd/etcd.pem'] } };
     const nodes = three.map((nodeAddress) =>
-      linked(snapshotOf(nodeAddress, recordOf(three, true), damaged), nodeAddress),
+      linked(observationOf(nodeAddress, recordOf(three, true), damaged), nodeAddress),
     );
     expect(kinds(situation(nodes, {}))).toEqual(['verify']);
   });
@@ -393,7 +393,11 @@ describe('the bootstrap plan', () => {
   it('starts only the stopped member of a bootstrapped cluster', () => {
     const nodes = three.map((nodeAddress, index) =>
       linked(
-        snapshotOf(nodeAddress, recordOf(three, true), index === 1 ? { service: { kind: 'inactive' } } : {}),
+        observationOf(
+          nodeAddress,
+          recordOf(three, true),
+          index === 1 ? { service: { kind: 'inactive' } } : {},
+        ),
         nodeAddress,
       ),
     );
@@ -405,10 +409,10 @@ describe('the bootstrap plan', () => {
   it('resumes with the same record if only one node has received its spec', () => {
     const nodes = three.map((nodeAddress, index) =>
       linked(
-        snapshotOf(nodeAddress, unfinished, {
+        observationOf(nodeAddress, unfinished, {
           ...fresh,
           ...(index === 0
-            ? { spec: snapshotOf(nodeAddress, unfinished).spec, dataDir: { kind: 'missing' } }
+            ? { spec: observationOf(nodeAddress, unfinished).spec, dataDir: { kind: 'missing' } }
             : {}),
         }),
         nodeAddress,
@@ -422,7 +426,7 @@ describe('the bootstrap plan', () => {
   it('refuses and names a node that another coordinator bootstrapped', () => {
     const record = { ...recordOf(three, false), bootstrapId: otherBootstrap };
     const nodes = three.map((nodeAddress, index) =>
-      linked(snapshotOf(nodeAddress, record, index === 2 ? {} : fresh), nodeAddress),
+      linked(observationOf(nodeAddress, record, index === 2 ? {} : fresh), nodeAddress),
     );
     expect(refusals(situation(nodes, { record: undefined }))).toEqual([
       'n2 is already configured (generation 3) by a bootstrap that is not recorded in this state directory',
@@ -439,12 +443,12 @@ describe('the bootstrap plan', () => {
   it('quarantines the data and starts over when an unfinished bootstrap is reset', () => {
     const nodes = three.map((nodeAddress) =>
       linked(
-        snapshotOf(nodeAddress, unfinished, { service: { kind: 'failed' }, conf: { kind: 'missing' } }),
+        observationOf(nodeAddress, unfinished, { service: { kind: 'failed' }, conf: { kind: 'missing' } }),
         nodeAddress,
       ),
     );
-    const anew = situation(nodes, { record: unfinished, reset: true });
-    expect(kinds(anew)).toEqual([
+    const hasNewToken = situation(nodes, { record: unfinished, reset: true });
+    expect(kinds(hasNewToken)).toEqual([
       'quarantine',
       'preflight',
       'certify',
@@ -453,7 +457,7 @@ describe('the bootstrap plan', () => {
       'start',
       'verify',
     ]);
-    expect(steps(anew)[0]).toEqual({
+    expect(steps(hasNewToken)[0]).toEqual({
       kind: 'quarantine',
       nodes: ['n0', 'n1', 'n2'],
       bootstrapId: ourBootstrap,

@@ -30,12 +30,12 @@ describe('a host without etcd', () => {
   });
 
   it('is refused a package, with advice to use a file, if no package manager is usable', () => {
-    const look = bare({ installPackage: { kind: 'unavailable', why: 'systemd does not run here' } });
-    expect(decideInstall('n', fromPackage, look)).toMatchObject({
+    const installation = bare({ installPackage: { kind: 'unavailable', why: 'systemd does not run here' } });
+    expect(decideInstall('n', fromPackage, installation)).toMatchObject({
       kind: 'refused',
       next: expect.stringContaining('from: file'),
     });
-    expect(decideInstall('n', fromFile, look)).toMatchObject({ kind: 'send' });
+    expect(decideInstall('n', fromFile, installation)).toMatchObject({ kind: 'send' });
   });
 });
 
@@ -51,13 +51,13 @@ describe('a host with etcd installed', () => {
   });
 
   it('needs no change if the same file is already installed', () => {
-    const look = bare({ etcd: found, installed: { version: '3.5.30', sha256 } });
-    expect(decideInstall('n', fromFile, look)).toMatchObject({ kind: 'present' });
+    const installation = bare({ etcd: found, installed: { version: '3.5.30', sha256 } });
+    expect(decideInstall('n', fromFile, installation)).toMatchObject({ kind: 'present' });
   });
 
   it('gets the new file if a different file is installed', () => {
-    const look = bare({ etcd: found, installed: { version: '3.5.29', sha256: 'cd'.repeat(32) } });
-    expect(decideInstall('n', fromFile, look)).toMatchObject({ kind: 'send' });
+    const installation = bare({ etcd: found, installed: { version: '3.5.29', sha256: 'cd'.repeat(32) } });
+    expect(decideInstall('n', fromFile, installation)).toMatchObject({ kind: 'send' });
   });
 
   it('has an interrupted package installation completed', () => {
@@ -83,7 +83,7 @@ describe('a host with etcd installed', () => {
 });
 
 it('etcd is never installed on a host that runs a member or has its data', () => {
-  const anyLook = fc.record({
+  const anyInstallation = fc.record({
     etcd: fc.constantFrom(found, bare().etcd, { kind: 'broken', path: '/x', why: 'y' } as const),
     installed: fc.constantFrom(
       null,
@@ -95,10 +95,10 @@ it('etcd is never installed on a host that runs a member or has its data', () =>
     unfinished: fc.boolean(),
   });
   fc.assert(
-    fc.property(anyLook, fc.constantFrom(fromPackage, fromFile), (look, source) => {
-      expect(needsEtcdInstall(decideInstall('n', source, bare({ ...look, held: 'an etcd runs' })))).toBe(
-        false,
-      );
+    fc.property(anyInstallation, fc.constantFrom(fromPackage, fromFile), (installation, source) => {
+      expect(
+        needsEtcdInstall(decideInstall('n', source, bare({ ...installation, held: 'an etcd runs' }))),
+      ).toBe(false);
     }),
   );
 });

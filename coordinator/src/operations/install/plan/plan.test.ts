@@ -31,18 +31,18 @@ const enrolledHost: HostProbe = {
   unit: { active: true, enabled: true },
   status: { kind: 'known', identity: ours, joinToken: undefined },
 };
-const wish: DesiredState = { ...ours, source, enrolled: false, tokenOut: undefined, bootstrapped: false };
+const desired: DesiredState = { ...ours, source, enrolled: false, tokenOut: undefined, bootstrapped: false };
 const rocky = {
   os: { id: 'rocky', like: ['rhel', 'centos'], name: 'Rocky Linux 9' },
   programs: ['rpm', 'dnf', 'yum'],
 };
 
 const plan = (probe: Partial<HostProbe> = {}, wanted: Partial<DesiredState> = {}) =>
-  planInstall({ ...fresh, ...probe }, { ...wish, ...wanted });
-const stepsOf = (made: InstallPlan) =>
-  made.kind === 'refuse'
-    ? `refused: ${made.what}`
-    : made.steps
+  planInstall({ ...fresh, ...probe }, { ...desired, ...wanted });
+const stepsOf = (planned: InstallPlan) =>
+  planned.kind === 'refuse'
+    ? `refused: ${planned.what}`
+    : planned.steps
         .map((step) =>
           'by' in step ? `${step.kind} ${step.by}` : 'which' in step ? `token ${step.which}` : step.kind,
         )
@@ -62,8 +62,8 @@ describe('the package', () => {
   });
 
   it('is not reinstalled on an enrolled host that has the same version', () => {
-    const made = planInstall(enrolledHost, { ...wish, enrolled: true });
-    expect(made).toEqual({
+    const planned = planInstall(enrolledHost, { ...desired, enrolled: true });
+    expect(planned).toEqual({
       kind: 'steps',
       steps: [{ kind: 'answer' }],
       kept: ['etcd-agent 0.2.0', 'enrolled', 'runs'],
@@ -72,7 +72,7 @@ describe('the package', () => {
 
   it('is upgraded without re-enrolling the host', () => {
     const older = { ...enrolledHost, installed: { deb: '0.1.9', rpm: undefined } };
-    expect(stepsOf(planInstall(older, { ...wish, enrolled: true }))).toBe(
+    expect(stepsOf(planInstall(older, { ...desired, enrolled: true }))).toBe(
       'copy, install apt, enable, answer',
     );
   });
@@ -86,7 +86,9 @@ describe('the package', () => {
   it('is installed from a repository on request, and only once', () => {
     const repository = { source: { kind: 'repository' } } as const;
     expect(stepsOf(plan(rocky, repository))).toBe('installFromRepository dnf, token new, enable, answer');
-    expect(stepsOf(planInstall(fresh, { ...wish, ...repository }, true))).toBe('token new, enable, answer');
+    expect(stepsOf(planInstall(fresh, { ...desired, ...repository }, true))).toBe(
+      'token new, enable, answer',
+    );
   });
 });
 
@@ -118,8 +120,8 @@ describe('the join token', () => {
 
   it('must be created by the operator for a cluster member that has lost its identity', () => {
     const lost = { enrolled: true, bootstrapped: true };
-    const made = plan(known(undefined), lost);
-    expect(made).toMatchObject({
+    const planned = plan(known(undefined), lost);
+    expect(planned).toMatchObject({
       kind: 'refuse',
       next: expect.stringContaining('coordinator token n0 --replace'),
     });

@@ -27,7 +27,7 @@ function member(node: string, change: Partial<MemberState> = {}): MemberState {
   };
 }
 
-function sight(members: readonly MemberState[], change: Partial<ClusterState> = {}): ClusterState {
+function clusterOf(members: readonly MemberState[], change: Partial<ClusterState> = {}): ClusterState {
   const listed = members.map(({ node }) => ({
     id: idOf(node),
     name: node,
@@ -40,69 +40,80 @@ function sight(members: readonly MemberState[], change: Partial<ClusterState> = 
 }
 
 const three = [member('etcd0'), member('etcd1'), member('etcd2')];
-const whole = sight(three);
+const healthyCluster = clusterOf(three);
 
 it('maintenance is allowed with three healthy members, even with a NOSPACE alarm', () => {
-  expect(blockers(whole)).toEqual([]);
-  expect(blockers(sight(three, { alarms: [{ memberId: idOf('etcd1'), type: 'NOSPACE' }] }))).toEqual([]);
+  expect(blockers(healthyCluster)).toEqual([]);
+  expect(blockers(clusterOf(three, { alarms: [{ memberId: idOf('etcd1'), type: 'NOSPACE' }] }))).toEqual([]);
 });
 
 it.each<[string, ClusterState, RegExp]>([
   [
     'a member is down',
-    sight([three[0]!, three[1]!, member('etcd2', { healthy: false, why: 'refused' })]),
+    clusterOf([three[0]!, three[1]!, member('etcd2', { healthy: false, why: 'refused' })]),
     /etcd2 is not healthy: refused/,
   ],
   [
     'a member is joining',
-    sight(three, { listed: [...whole.listed.slice(0, 2), { ...whole.listed[2]!, role: 'learner' }] }),
+    clusterOf(three, {
+      listed: [...healthyCluster.listed.slice(0, 2), { ...healthyCluster.listed[2]!, role: 'learner' }],
+    }),
     /etcd2 is still joining/,
   ],
   [
     'a member has not started',
-    sight(three, { listed: [...whole.listed, { ...whole.listed[0]!, id: memberId('9'), started: false }] }),
+    clusterOf(three, {
+      listed: [...healthyCluster.listed, { ...healthyCluster.listed[0]!, id: memberId('9'), started: false }],
+    }),
     /has not started/,
   ],
   [
     'a member is not in the topology',
-    sight(three, { listed: [...whole.listed, { ...whole.listed[0]!, id: memberId('9') }] }),
+    clusterOf(three, {
+      listed: [...healthyCluster.listed, { ...healthyCluster.listed[0]!, id: memberId('9') }],
+    }),
     /not in the topology/,
   ],
   [
     'a CORRUPT alarm is active',
-    sight(three, { alarms: [{ memberId: memberId('0'), type: 'CORRUPT' }] }),
+    clusterOf(three, { alarms: [{ memberId: memberId('0'), type: 'CORRUPT' }] }),
     /CORRUPT/,
   ],
-  ['there is no leader', sight(three.map((each) => ({ ...each, isLeader: false }))), /no leader/],
+  ['there is no leader', clusterOf(three.map((each) => ({ ...each, isLeader: false }))), /no leader/],
   [
     'a member lags',
-    sight([three[0]!, three[1]!, member('etcd2', { appliedIndex: '90000' })]),
+    clusterOf([three[0]!, three[1]!, member('etcd2', { appliedIndex: '90000' })]),
     /10000 raft entries behind/,
   ],
-])('maintenance is blocked while %s', (_name, seen, why) => {
-  expect(blockers(seen)).toEqual([expect.stringMatching(why)]);
+])('maintenance is blocked while %s', (_name, state, why) => {
+  expect(blockers(state)).toEqual([expect.stringMatching(why)]);
 });
 
 it('healthy members can be defragmented while skipped members are down or joining', () => {
   const down = member('etcd2', { healthy: false, why: 'refused' });
-  const seen = sight([three[0]!, three[1]!, down]);
-  expect(blockers(withoutNodes(seen, ['etcd2']))).toEqual([]);
-  const joining = { ...seen.listed[2]!, role: 'learner' as const, started: false };
-  const rejoining = { ...seen, listed: [...seen.listed.slice(0, 2), joining] };
+  const state = clusterOf([three[0]!, three[1]!, down]);
+  expect(blockers(withoutNodes(state, ['etcd2']))).toEqual([]);
+  const joining = { ...state.listed[2]!, role: 'learner' as const, started: false };
+  const rejoining = { ...state, listed: [...state.listed.slice(0, 2), joining] };
   expect(blockers(withoutNodes(rejoining, ['etcd2']))).toEqual([]);
   expect(blockers(withoutNodes(rejoining, ['etcd1']))).not.toEqual([]);
 });
 
 it('followers go first, and the leader transfers leadership to a member that is done', () => {
   const all = ['etcd0', 'etcd1', 'etcd2'];
-  expect(nextMember(whole, all, [])).toMatchObject({ member: { node: 'etcd1' }, transferee: undefined });
-  expect(nextMember(whole, ['etcd0', 'etcd2'], ['etcd1'])).toMatchObject({ member: { node: 'etcd2' } });
-  expect(nextMember(whole, ['etcd0'], ['etcd2'])).toMatchObject({
+  expect(nextMember(healthyCluster, all, [])).toMatchObject({
+    member: { node: 'etcd1' },
+    transferee: undefined,
+  });
+  expect(nextMember(healthyCluster, ['etcd0', 'etcd2'], ['etcd1'])).toMatchObject({
+    member: { node: 'etcd2' },
+  });
+  expect(nextMember(healthyCluster, ['etcd0'], ['etcd2'])).toMatchObject({
     member: { node: 'etcd0' },
     transferee: { node: 'etcd2' },
   });
-  expect(nextMember(sight([three[0]!]), ['etcd0'], [])).toMatchObject({ transferee: undefined });
-  expect(nextMember(whole, [], all)).toBeUndefined();
+  expect(nextMember(clusterOf([three[0]!]), ['etcd0'], [])).toMatchObject({ transferee: undefined });
+  expect(nextMember(healthyCluster, [], all)).toBeUndefined();
 });
 
 it.each([

@@ -242,8 +242,8 @@ describe('for any combination of disks', () => {
         const plan = planRecover(situation(nodes, { givenUp }));
         expect(plan.kind).not.toBe('silent');
         if (plan.kind !== 'recover') return;
-        const sound = plan.candidates.filter(({ survivor }) => survivor.behind === undefined);
-        expect(sound.length).toBeLessThan(quorum(all.length));
+        const upToDate = plan.candidates.filter(({ survivor }) => survivor.behind === undefined);
+        expect(upToDate.length).toBeLessThan(quorum(all.length));
         const { survivor, losses } = plan.recommended;
         for (const other of plan.candidates)
           expect(BigInt(other.survivor.committed) <= BigInt(survivor.committed)).toBe(true);

@@ -102,8 +102,8 @@ describe('a restore', () => {
       linked('etcd2', { generation: 0 }),
       /never configured -> coordinator bootstrap/,
     ],
-  ])('is refused if a node has %s', (_what, node, words) => {
-    expect(refuses(replaced(node))).toMatch(words);
+  ])('is refused if a node has %s', (_what, node, pattern) => {
+    expect(refuses(replaced(node))).toMatch(pattern);
   });
 
   it('of a database copy without a checksum requires --skip-hash-check', () => {

@@ -23,23 +23,23 @@ const facts = (nodes: readonly UndoNode[], change: Partial<UndoFacts> = {}): Und
   canBump: true,
   ...change,
 });
-const whole = names.map((name) => node(name));
+const allNodes = names.map((name) => node(name));
 
 describe('undoing a restore', () => {
   it('restores the previous data on every node and reports the writes that will be lost', () => {
-    const plan = planUndo(facts(whole));
+    const plan = planUndo(facts(allNodes));
     expect(plan).toMatchObject({ kind: 'undo', nodes: names, dataNodes: names });
     expect(plan.kind === 'undo' && plan.losses).toHaveLength(3);
   });
 
   it('counts a node that missed the restore and still has the previous data', () => {
     const away = node('etcd2', { quarantined: null, data: former });
-    expect(planUndo(facts([...whole.slice(0, 2), away]))).toMatchObject({ dataNodes: names });
+    expect(planUndo(facts([...allNodes.slice(0, 2), away]))).toMatchObject({ dataNodes: names });
   });
 
   it('leaves a node without previous data to rejoin by a normal repair', () => {
     const later = node('etcd2', { quarantined: null });
-    expect(planUndo(facts([...whole.slice(0, 2), later]))).toMatchObject({
+    expect(planUndo(facts([...allNodes.slice(0, 2), later]))).toMatchObject({
       nodes: names,
       dataNodes: names.slice(0, 2),
     });
@@ -47,7 +47,7 @@ describe('undoing a restore', () => {
 
   it('is refused if too few nodes have the quarantined data to form a quorum', () => {
     const gone = [node('etcd1', { quarantined: null }), node('etcd2', { quarantined: null })];
-    const plan = planUndo(facts([whole[0]!, ...gone]));
+    const plan = planUndo(facts([allNodes[0]!, ...gone]));
     expect(plan.kind === 'refuse' && plan.refusals[0]!.what).toMatch(
       /on 1 of its 3 nodes, but a quorum requires 2/,
     );
@@ -55,8 +55,8 @@ describe('undoing a restore', () => {
 
   it("does not count data from an unfinished repair toward the quorum, because it may be a learner's", () => {
     const begun = node('etcd0', { repairing: true });
-    expect(planUndo(facts([begun, ...whole.slice(1)]))).toMatchObject({ kind: 'undo', dataNodes: names });
-    const plan = planUndo(facts([begun, whole[1]!, node('etcd2', { quarantined: null })]));
+    expect(planUndo(facts([begun, ...allNodes.slice(1)]))).toMatchObject({ kind: 'undo', dataNodes: names });
+    const plan = planUndo(facts([begun, allNodes[1]!, node('etcd2', { quarantined: null })]));
     expect(plan.kind === 'refuse' && plan.refusals[0]!.what).toMatch(
       /on 1 of its 3 nodes \(excluding etcd0, .*unfinished repair\), but a quorum requires 2/,
     );
@@ -64,9 +64,9 @@ describe('undoing a restore', () => {
 
   it('is refused for an unreachable agent not named in --without, or an unmounted volume', () => {
     const silent: UndoNode = { name: 'etcd2', kind: 'silent', why: 'no route' };
-    expect(planUndo(facts([...whole.slice(0, 2), silent])).kind).toBe('refuse');
-    expect(planUndo(facts([...whole.slice(0, 2), silent], { without: ['etcd2'] })).kind).toBe('undo');
-    expect(planUndo(facts([...whole.slice(0, 2), node('etcd2', { fileSystem: 'other' })])).kind).toBe(
+    expect(planUndo(facts([...allNodes.slice(0, 2), silent])).kind).toBe('refuse');
+    expect(planUndo(facts([...allNodes.slice(0, 2), silent], { without: ['etcd2'] })).kind).toBe('undo');
+    expect(planUndo(facts([...allNodes.slice(0, 2), node('etcd2', { fileSystem: 'other' })])).kind).toBe(
       'refuse',
     );
   });
@@ -83,8 +83,8 @@ describe('undoing a restore', () => {
     it.each<[string, readonly UndoNode[], Partial<UndoFacts>]>([
       ['etcd cannot bump the revision', logged, { canBump: false }],
       ['the restore returned to an older etcd', logged, { switchesTo: '3.5.30' }],
-      ['agents are older', whole, {}],
-      ['the logs of a majority are not known', [logged[0]!, ...whole.slice(1)], {}],
+      ['agents are older', allNodes, {}],
+      ['the logs of a majority are not known', [logged[0]!, ...allNodes.slice(1)], {}],
       ['an undo has already started', logged, { unfinished: true, begun: true }],
     ])('reports that the revision goes back if %s', (_, nodes, change) => {
       expect(planUndo(facts(nodes, change))).toMatchObject({ source: undefined, goesBack: true });
@@ -95,7 +95,7 @@ describe('undoing a restore', () => {
         source: 'etcd1',
         goesBack: true,
       });
-      expect(planUndo(facts(whole, { moved: true })).kind).toBe('refuse');
+      expect(planUndo(facts(allNodes, { moved: true })).kind).toBe('refuse');
     });
 
     it('returns the data unchanged if the restored cluster has never served requests', () => {

@@ -14,10 +14,10 @@ const authorities = {
   agent: { life: life(7_300, 6_650), known, signsForMs: 3_650 * dayMs },
 };
 const ca = (sha256: string, days = 730, left = 665) => ({ ...life(days, left), sha256 });
-const lives = { etcd: ca('present'), peer: ca('present'), agent: ca('present', 7_300, 6_650) };
+const currentCas = { etcd: ca('present'), peer: ca('present'), agent: ca('present', 7_300, 6_650) };
 const node = (name: string, more: Partial<NodeFacts> = {}): NodeFacts => ({
   ...{ node: name, agent: life(3_650, 3_000), etcd: life(365, 300), peer: life(365, 300) },
-  ...{ authorities: lives, inUse: [] },
+  ...{ authorities: currentCas, inUse: [] },
   ...more,
 });
 const facts = (more: Partial<RenewalFacts> = {}): RenewalFacts => ({

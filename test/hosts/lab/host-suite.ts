@@ -7,9 +7,9 @@ import type { Host } from './host.js';
 import { type Lab, type LabOptions, openLab } from './lab.js';
 
 /** Calls `prepare` on each host, boots the hosts and defines the tests. */
-export async function story(
+export async function hostSuite(
   prepare: (host: Host) => void,
-  tell: (lab: Lab) => void,
+  defineTests: (lab: Lab) => void,
   options?: LabOptions,
 ): Promise<void> {
   const opening = await openLab(prepare, options);
@@ -22,7 +22,7 @@ export async function story(
   afterEach(({ task }) => {
     broken ||= task.result?.state === 'fail';
   });
-  tell(lab);
+  defineTests(lab);
 }
 
 function skipped(why: string): void {

@@ -5,15 +5,15 @@ import { journalOf } from './agent-record.js';
 export type Victim = 'agent' | 'etcd' | 'agent and etcd';
 
 /** Sends SIGKILL to the victim's running processes. */
-async function strike(node: TestNode, victim: Victim): Promise<void> {
+async function injectFault(node: TestNode, victim: Victim): Promise<void> {
   if (victim !== 'agent') for (const pid of node.etcdPids()) kill(pid, 'SIGKILL');
   if (victim === 'etcd') return;
-  await node.endAgent();
+  await node.terminateAgent();
   // Kill etcd again, because the agent may have restarted it just before dying.
   if (victim === 'agent and etcd') for (const pid of node.etcdPids()) kill(pid, 'SIGKILL');
 }
 
-export interface Strikes {
+export interface InjectedFaults {
   /** The stages at which a fault was injected, in order. */
   readonly at: readonly string[];
 }
@@ -22,11 +22,11 @@ export interface Strikes {
  * Kills the victim once at each stage that the node's repair journal reaches, and restarts the agent. Returns when the
  * repair finishes, and throws after `timeoutMs`.
  */
-export async function strikeAtEveryStage(
+export async function injectFaultAtEveryStage(
   node: TestNode,
   victim: Victim,
   timeoutMs: number,
-): Promise<Strikes> {
+): Promise<InjectedFaults> {
   const at: string[] = [];
   const deadline = performance.now() + timeoutMs;
   await waitFor('a repair to begin', () => journalOf(node) !== undefined, timeoutMs, 1);
@@ -42,17 +42,17 @@ export async function strikeAtEveryStage(
       continue;
     }
     at.push(journal.stage);
-    await strike(node, victim);
-    if (!node.agentRuns) await node.startAgent();
+    await injectFault(node, victim);
+    if (!node.agentIsRunning) await node.startAgent();
   }
 }
 
 /** Kills a random victim up to `times` times, each after a random delay below `withinMs`, until the repair finishes. */
-export async function strikeAtRandom(
+export async function injectFaultsAtRandom(
   node: TestNode,
   chance: () => number,
   { times, withinMs }: { readonly times: number; readonly withinMs: number },
-): Promise<Strikes> {
+): Promise<InjectedFaults> {
   const victims: readonly Victim[] = ['agent', 'etcd', 'agent and etcd'];
   const at: string[] = [];
   await waitFor('a repair to begin', () => journalOf(node) !== undefined, 30_000, 1);
@@ -62,8 +62,8 @@ export async function strikeAtRandom(
     if (stage === undefined) break;
     const victim = victims[Math.floor(chance() * victims.length)]!;
     at.push(`${victim} at ${stage}`);
-    await strike(node, victim);
-    if (!node.agentRuns) await node.startAgent();
+    await injectFault(node, victim);
+    if (!node.agentIsRunning) await node.startAgent();
   }
   return { at };
 }

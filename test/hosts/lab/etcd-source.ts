@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { Output } from './commands.js';
 import type { Lab } from './lab.js';
-import { runDir } from './places.js';
+import { runDir } from './paths.js';
 
 /** Sets `etcd.install` in the topology to this YAML value, and applies it. */
-export async function etcdWanted(lab: Lab, install: string): Promise<void> {
+export async function setEtcdSource(lab: Lab, install: string): Promise<void> {
   const topology = join(runDir, 'cluster.yaml');
   const text = readFileSync(topology, 'utf8').replace(/^ {2}install:.*\n/m, '');
   writeFileSync(topology, text.replace(/^etcd:\n/m, `etcd:\n  install: ${install}\n`));

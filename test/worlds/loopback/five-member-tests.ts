@@ -10,7 +10,7 @@ import { hang, wipe } from './faults.js';
 import { HealingWorld } from './healing-world.js';
 
 /** The tests share one five-member cluster. */
-export function tellFiveRows(version: EtcdVersion): void {
+export function defineFiveMemberTests(version: EtcdVersion): void {
   let world: HealingWorld;
 
   beforeAll(async () => {
@@ -61,7 +61,7 @@ export function tellFiveRows(version: EtcdVersion): void {
         await sleep(3_000);
         await wipe(broken, 'killed');
         if (version === '3.5.30') {
-          await world.orTold(
+          await world.withEventsOnFailure(
             waitFor(
               'the repair while a member is unresponsive',
               () => repairsOf(broken).length > before,

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { type EtcdVersion, sleep, type TestNode, waitFor } from '../../support/index.js';
 import { eventLines, newestEvent, repairsOf } from './agent-record.js';
-import { askEtcd, changeMembers, etcdctl, raiseAlarm } from './etcd-access.js';
+import { changeMembers, etcdctl, raiseAlarm, withEtcdAdmin } from './etcd-access.js';
 import {
   copyDisk,
   copyRunning,
@@ -23,11 +23,11 @@ import {
 import { HealingWorld } from './healing-world.js';
 
 /** Before etcd 3.4, the member status omits alarms, so agents poll for them once a minute. */
-const alarmSeenMs = 90_000;
+const alarmTimeoutMs = 90_000;
 
 type Role = 'leader' | 'follower';
 /** The role of the member that each test breaks. */
-const usualRoles = {
+const defaultRoles = {
   killed: 'follower',
   running: 'leader',
   walDamaged: 'leader',
@@ -38,23 +38,23 @@ const usualRoles = {
   shortened: 'leader',
   replaced: 'follower',
 } as const satisfies Record<string, Role>;
-type Row = keyof typeof usualRoles;
+type CaseName = keyof typeof defaultRoles;
 
-export interface RowOptions {
+export interface DataTestOptions {
   /** Breaks a leader in the tests that break a follower by default, and vice versa. */
   readonly swapped?: boolean;
 }
 
 /** The tests run in order on one three-member cluster. */
-export function tellDataRows(version: EtcdVersion, { swapped = false }: RowOptions = {}): void {
-  const roleIn = (name: Row) => (swapped ? otherRole(usualRoles[name]) : usualRoles[name]);
-  const row = (
-    name: Row,
+export function defineDataTests(version: EtcdVersion, { swapped = false }: DataTestOptions = {}): void {
+  const roleIn = (name: CaseName) => (swapped ? otherRole(defaultRoles[name]) : defaultRoles[name]);
+  const roleTest = (
+    name: CaseName,
     title: (role: Role) => string,
-    tell: (role: Role) => Promise<void>,
+    body: (role: Role) => Promise<void>,
     msMax?: number,
   ) => {
-    test(title(roleIn(name)), () => tell(roleIn(name)), msMax);
+    test(title(roleIn(name)), () => body(roleIn(name)), msMax);
   };
   let world: HealingWorld;
   let copy: string;
@@ -67,22 +67,22 @@ export function tellDataRows(version: EtcdVersion, { swapped = false }: RowOptio
     await powerOff(old);
     copy = copyDisk(old);
     await old.startAgent();
-    await world.whole(30_000);
+    await world.waitUntilHealthy(30_000);
     return () => world.close();
   });
 
   /** Gives one of the first two nodes `role`, and the other node the opposite role. */
-  async function cast(role: Role): Promise<readonly [broken: TestNode, other: TestNode]> {
+  async function assignRoles(role: Role): Promise<readonly [broken: TestNode, other: TestNode]> {
     const [first, second] = world.nodes as [TestNode, TestNode, TestNode];
     await world.makeLeader(second);
     return role === 'leader' ? [second, first] : [first, second];
   }
 
-  row(
+  roleTest(
     'killed',
     (role) => `a ${role} that is wiped and killed rejoins with a new member ID`,
     async (role) => {
-      const [broken] = await cast(role);
+      const [broken] = await assignRoles(role);
       const oldId = await world.memberId(broken);
       await world.round(() => wipe(broken, 'killed'), { repaired: [broken] });
       // If etcd was starting during the deletion, it starts empty, and the agent diagnoses it from its first log lines.
@@ -91,22 +91,22 @@ export function tellDataRows(version: EtcdVersion, { swapped = false }: RowOptio
     },
   );
 
-  row(
+  roleTest(
     'running',
     (role) => `a ${role} rejoins after its data is deleted while it runs`,
     async (role) => {
-      const [broken] = await cast(role);
+      const [broken] = await assignRoles(role);
       const oldId = await world.memberId(broken);
       await world.round(() => wipe(broken, 'running'), { repaired: [broken] });
       world.expectRepaired(broken, 'rejoinDataGone', oldId);
     },
   );
 
-  row(
+  roleTest(
     'walDamaged',
     (role) => `a ${role} with a corrupt WAL rejoins, and its data is quarantined`,
     async (role) => {
-      const [broken] = await cast(role);
+      const [broken] = await assignRoles(role);
       const oldId = await world.memberId(broken);
       await world.round(() => corruptWal(broken), { repaired: [broken] });
       world.expectRepaired(broken, 'rejoinCorrupt', oldId);
@@ -114,11 +114,11 @@ export function tellDataRows(version: EtcdVersion, { swapped = false }: RowOptio
     },
   );
 
-  row(
+  roleTest(
     'dbDamaged',
     (role) => `a ${role} with a truncated database rejoins, as does a member without a data directory`,
     async (role) => {
-      const [cutOff, gone] = await cast(role);
+      const [cutOff, gone] = await assignRoles(role);
       const ids = await Promise.all([cutOff, gone].map((node) => world.memberId(node)));
       await world.round(() => truncateDb(cutOff), { repaired: [cutOff] });
       world.expectRepaired(cutOff, 'rejoinCorrupt', ids[0]!);
@@ -128,25 +128,25 @@ export function tellDataRows(version: EtcdVersion, { swapped = false }: RowOptio
     },
   );
 
-  row(
+  roleTest(
     'removed',
     (role) => `a ${role} that is removed with etcdctl rejoins`,
     async (role) => {
-      const [removed, other] = await cast(role);
+      const [removed, other] = await assignRoles(role);
       const oldId = await world.memberId(removed);
       await world.round(() => changeMembers(world.cluster, other, 'remove', oldId), { repaired: [removed] });
       world.expectRepaired(removed, 'rejoinRemoved', oldId);
     },
   );
 
-  row(
+  roleTest(
     'different',
     (role) => `a ${role} with a diverged store rejoins, and the CORRUPT alarm is cleared`,
-    async (role) => replaceDifferent(world, role, await cast(role)),
+    async (role) => expectDivergedMemberRepaired(world, role, await assignRoles(role)),
     300_000,
   );
 
-  row(
+  roleTest(
     'rolledBack',
     (role) => `a ${role} whose host boots with an older disk rejoins instead of starting on stale data`,
     async (role) => {
@@ -167,11 +167,11 @@ export function tellDataRows(version: EtcdVersion, { swapped = false }: RowOptio
     },
   );
 
-  row(
+  roleTest(
     'shortened',
     (role) => `a ${role} whose host boots with a bit flip in its WAL rejoins instead of truncating the log`,
     async (role) => {
-      const [broken] = await cast(role);
+      const [broken] = await assignRoles(role);
       const oldId = await world.memberId(broken);
       const mark = newestEvent(broken);
       await world.round(
@@ -187,11 +187,11 @@ export function tellDataRows(version: EtcdVersion, { swapped = false }: RowOptio
     },
   );
 
-  row(
+  roleTest(
     'replaced',
     (role) => `a ${role} rejoins after its data is replaced with an older copy and it is killed`,
     async (role) => {
-      const [broken] = await cast(role);
+      const [broken] = await assignRoles(role);
       const oldId = await world.memberId(broken);
       const older = copyRunning(broken);
       await world.round(
@@ -210,36 +210,38 @@ export function tellDataRows(version: EtcdVersion, { swapped = false }: RowOptio
 }
 
 /** Changes a value in one member's store and raises the CORRUPT alarm. The member must rejoin with its peers' data. */
-export async function replaceDifferent(
+export async function expectDivergedMemberRepaired(
   world: HealingWorld,
   role: Role,
-  [different, other]: readonly [broken: TestNode, other: TestNode],
+  [divergedNode, other]: readonly [broken: TestNode, other: TestNode],
 ): Promise<void> {
-  const oldId = await world.memberId(different);
-  await askEtcd(world.cluster, other, (admin) => admin.put('watched', 'value-to-be-changed'));
+  const oldId = await world.memberId(divergedNode);
+  await withEtcdAdmin(world.cluster, other, (admin) => admin.put('watched', 'value-to-be-changed'));
   await waitFor('the value to be replicated', async () => {
-    const revision = (await world.status(different))?.revision;
+    const revision = (await world.status(divergedNode))?.revision;
     return revision !== undefined && revision === (await world.status(other))?.revision;
   });
-  await powerOffAfterCommit(world, different);
-  expect(divergeStore(different, 'value-to-be-changed')).toBeGreaterThan(0);
-  await different.startAgent();
-  await world.whole(30_000);
-  if (role === 'leader') await world.makeLeader(different);
-  const before = repairsOf(different).length;
+  await powerOffAfterCommit(world, divergedNode);
+  expect(divergeStore(divergedNode, 'value-to-be-changed')).toBeGreaterThan(0);
+  await divergedNode.startAgent();
+  await world.waitUntilHealthy(30_000);
+  if (role === 'leader') await world.makeLeader(divergedNode);
+  const before = repairsOf(divergedNode).length;
   await raiseAlarm(world.cluster, other, 'CORRUPT', '0'.repeat(16));
-  await world.orTold(waitFor('the repair', () => repairsOf(different).length > before, alarmSeenMs, 100));
-  world.expectRepaired(different, 'rejoinHashDiffers', oldId);
-  await world.whole(30_000);
-  await world.orTold(
+  await world.withEventsOnFailure(
+    waitFor('the repair', () => repairsOf(divergedNode).length > before, alarmTimeoutMs, 100),
+  );
+  world.expectRepaired(divergedNode, 'rejoinHashDiffers', oldId);
+  await world.waitUntilHealthy(30_000);
+  await world.withEventsOnFailure(
     waitFor(
       'the alarm to be cleared',
       async () => (await world.admin(other).alarms()).length === 0,
-      alarmSeenMs,
+      alarmTimeoutMs,
       100,
     ),
   );
-  const read = await askEtcd(world.cluster, different, (admin) => admin.get('watched'));
+  const read = await withEtcdAdmin(world.cluster, divergedNode, (admin) => admin.get('watched'));
   expect(read).toEqual({ kind: 'found', value: 'value-to-be-changed' });
 }
 

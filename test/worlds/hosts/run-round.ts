@@ -1,22 +1,22 @@
 /** Injects each fault of a random round on a booted host. */
 import type { Host } from '../../hosts/lab/host.js';
-import { cut, mend } from '../../hosts/lab/partition.js';
-import { repairReaches } from '../../hosts/lab/repair.js';
+import { healPartitions, partitionNetwork } from '../../hosts/lab/partition.js';
+import { waitForRepairStage } from '../../hosts/lab/repair.js';
 import {
   copyDisk,
   corruptWal,
+  isolateHost,
   killAgent,
   powerCut,
   reboot,
   reinstall,
   rollBack,
   signalEtcd,
-  silence,
   sleep,
   wipe,
 } from './faults.js';
 import type { HostsWorld } from './hosts-world.js';
-import { isReplacing, type Round, type StrikeKind } from './rounds.js';
+import { isReplacing, type Round, type RoundFaultKind } from './rounds.js';
 
 /** Longer than an election, and long enough for an agent to report an unresponsive host. */
 const cutMs = 6_000;
@@ -24,9 +24,9 @@ const offMs = 1_000;
 const repairMsMax = 60_000;
 const midRepair = ['removing', 'quarantining', 'adding', 'added', 'joining', 'promoting'];
 
-type Strikes = { readonly [K in StrikeKind]: (host: Host, world: HostsWorld) => Promise<void> };
+type Injectors = { readonly [K in RoundFaultKind]: (host: Host, world: HostsWorld) => Promise<void> };
 
-const strikes: Strikes = {
+const injectors: Injectors = {
   'etcd is killed': (host) => signalEtcd(host, 'KILL'),
   'etcd is told to end': (host) => signalEtcd(host, 'TERM'),
   'somebody stops etcd': async (host) => {
@@ -46,21 +46,21 @@ const strikes: Strikes = {
   'the power fails': (host) => powerCut(host, offMs),
   'it is rebooted': (host) => reboot(host),
   'it is cut off': async (host, world) => {
-    await silence(host, world);
+    await isolateHost(host, world);
     await sleep(cutMs);
-    await mend();
+    await healPartitions();
   },
   'it hears and is not heard': async (host, { hosts }) => {
     const others = hosts.filter((each) => each !== host).map(({ name }) => name);
-    await cut([host.name], others, { oneWay: true });
+    await partitionNetwork([host.name], others, { oneWay: true });
     await sleep(cutMs);
-    await mend();
+    await healPartitions();
   },
   'the data is wiped': (host) => wipe(host, 'killed'),
   'the log is corrupted': (host) => corruptWal(host),
   'the power fails in mid-repair': async (host) => {
     await wipe(host, 'killed');
-    await repairReaches(host, midRepair, repairMsMax);
+    await waitForRepairStage(host, midRepair, repairMsMax);
     await powerCut(host, offMs);
   },
   'an older disk comes back': async (host, world) => rollBack(host, await copyDisk(host, world)),
@@ -69,11 +69,11 @@ const strikes: Strikes = {
 
 /** Injects the round's faults concurrently, waits for recovery and checks that no write is lost. */
 export async function runRound(world: HostsWorld, round: Round<Host['name']>): Promise<void> {
-  const struck = round.strikes.map(({ kind, on }) => ({ kind, host: world.host(on) }));
+  const targets = round.faults.map(({ kind, on }) => ({ kind, host: world.host(on) }));
   await world.round(
     async () => {
-      await Promise.all(struck.map(({ kind, host }) => strikes[kind](host, world)));
+      await Promise.all(targets.map(({ kind, host }) => injectors[kind](host, world)));
     },
-    { replaced: struck.filter(({ kind }) => isReplacing(kind)).map(({ host }) => host) },
+    { replaced: targets.filter(({ kind }) => isReplacing(kind)).map(({ host }) => host) },
   );
 }

@@ -6,25 +6,25 @@ import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import type { TestCluster } from '../../support/index.js';
 
-export interface Knocked {
+export interface ConnectionResults {
   readonly answered: number;
   /** The error messages of the failed requests. */
   readonly failures: readonly string[];
 }
 
 /** Starts `count` concurrent clients. The returned function stops them after at least `requestsMin` requests. */
-export async function knock(
+export async function connectRepeatedly(
   cluster: TestCluster,
   count: number,
   requestsMin = 0,
-): Promise<() => Promise<Knocked>> {
+): Promise<() => Promise<ConnectionResults>> {
   const variables = await cluster.etcdctlVariables();
   // Reread the files for every connection, as some applications do.
   const read = (name: string) => readFileSync(variables[name]!);
   const failures: string[] = [];
   let answered = 0;
   let stopped = false;
-  const go = async (at: number) => {
+  const connectLoop = async (at: number) => {
     for (let turn = at; !stopped || answered + failures.length < requestsMin; turn += 1) {
       const { clientURL, name } = cluster.nodes[turn % cluster.nodes.length]!;
       const files = { ca: read('ETCDCTL_CACERT'), cert: read('ETCDCTL_CERT'), key: read('ETCDCTL_KEY') };
@@ -36,7 +36,7 @@ export async function knock(
       }
     }
   };
-  const running = Promise.all(Array.from({ length: count }, (_, at) => go(at)));
+  const running = Promise.all(Array.from({ length: count }, (_, at) => connectLoop(at)));
   return async () => {
     stopped = true;
     await running;

@@ -6,19 +6,19 @@ import type { SimCluster } from './sim-cluster.js';
 import type { AgentAction } from './sim-host.js';
 
 /** One action of the repairing agent. */
-export interface RepairAct {
+export interface RepairAction {
   readonly what: string;
   readonly atMs: number;
   readonly isFile: boolean;
   /** Whether a crash can leave the action partly applied. */
-  readonly hasHalves: boolean;
+  readonly canBePartial: boolean;
   /** Whether etcd is running on the host during the action. */
   readonly etcdRuns: boolean;
 }
 
 type Victim = 'agent' | 'host' | 'etcd';
 
-export interface Strike {
+export interface FaultPoint {
   readonly victim: Victim;
   /** The zero-based index of the action. */
   readonly act: number;
@@ -37,12 +37,12 @@ interface Watched {
   readonly node: string;
 }
 
-export class RepairWatch {
-  readonly acts: RepairAct[] = [];
-  struck = false;
+export class ActionRecorder {
+  readonly acts: RepairAction[] = [];
+  hasInjected = false;
   #watched: Watched | undefined;
 
-  constructor(private readonly strike: Strike | undefined) {}
+  constructor(private readonly faultPoint: FaultPoint | undefined) {}
 
   /** Starts recording the actions of this node's agent. */
   begin(cluster: SimCluster, node: string): void {
@@ -58,34 +58,34 @@ export class RepairWatch {
   onAction(node: string, action: AgentAction): boolean {
     if (node !== this.#watched?.node) return true;
     const { cluster } = this.#watched;
-    const { strike, struck, acts } = this;
+    const { faultPoint, hasInjected, acts } = this;
     const host = cluster.host(node);
     acts.push({
       what: action.kind === 'file' ? `${action.change.kind} ${action.change.path}` : action.kind,
       atMs: cluster.clock.nowMs,
       isFile: action.kind === 'file',
-      hasHalves: action.kind === 'file' && ['append', 'removeTree'].includes(action.change.kind),
+      canBePartial: action.kind === 'file' && ['append', 'removeTree'].includes(action.change.kind),
       etcdRuns: host.service.process?.running === true,
     });
-    if (struck || acts.length - 1 !== strike?.act) return true;
-    this.struck = true;
-    if (strike.moment === 'after') {
+    if (hasInjected || acts.length - 1 !== faultPoint?.act) return true;
+    this.hasInjected = true;
+    if (faultPoint.moment === 'after') {
       const watched = this.#watched;
-      cluster.clock.after(0, () => this.#hit(watched, strike));
+      cluster.clock.after(0, () => this.#hit(watched, faultPoint));
       return true;
     }
-    this.#hit(this.#watched, strike);
-    return strike.victim === 'etcd';
+    this.#hit(this.#watched, faultPoint);
+    return faultPoint.victim === 'etcd';
   }
 
-  #hit({ cluster, node }: Watched, { victim, moment }: Strike): void {
+  #hit({ cluster, node }: Watched, { victim, moment }: FaultPoint): void {
     const host = cluster.host(node);
     cluster.log.add('strike', `${victim} of ${node}`);
-    host.fate = moment === 'half' ? 'torn' : 'undone';
+    host.crashOutcome = moment === 'half' ? 'torn' : 'undone';
     if (victim === 'agent') host.killAgent(agentAwayMs);
     else if (victim === 'host') host.powerCut(hostAwayMs);
     else host.service.kill();
-    host.fate = undefined;
+    host.crashOutcome = undefined;
   }
 }
 
@@ -93,8 +93,8 @@ export class RepairWatch {
  * Lists all distinct fault points: after each action, halfway through each non-atomic action, and before each action
  * that follows a response or a wait rather than directly following another action.
  */
-export function strikesAt(acts: readonly RepairAct[]): Strike[] {
-  return acts.flatMap(({ what, atMs, hasHalves, etcdRuns }, act) => {
+export function faultPointsOf(acts: readonly RepairAction[]): FaultPoint[] {
+  return acts.flatMap(({ what, atMs, canBePartial, etcdRuns }, act) => {
     const before = acts[act - 1];
     const waited = before === undefined || atMs - before.atMs >= gapMs || !before.isFile;
     const victims: Victim[] =
@@ -102,7 +102,7 @@ export function strikesAt(acts: readonly RepairAct[]): Strike[] {
     return [
       ...victims.map((victim) => ({ victim, act, moment: 'after' }) as const),
       ...(waited ? victims.map((victim) => ({ victim, act, moment: 'before' }) as const) : []),
-      ...(hasHalves ? [{ victim: 'agent', act, moment: 'half' } as const] : []),
+      ...(canBePartial ? [{ victim: 'agent', act, moment: 'half' } as const] : []),
     ];
   });
 }

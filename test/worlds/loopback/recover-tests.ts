@@ -4,7 +4,7 @@ import { describeOutcome, type EtcdVersion, type Outcome, waitFor } from '../../
 import { etcdctl } from './etcd-access.js';
 import { powerOff, wipe } from './faults.js';
 import { HealingWorld } from './healing-world.js';
-import { restorePhases } from './restore-rows.js';
+import { restorePhases } from './restore-tests.js';
 import { Writer, type Written } from './writer.js';
 
 /** The fields of `recover -o json` that the tests read. */
@@ -17,7 +17,7 @@ interface RecoverView {
 }
 
 /** The progress lines of the recovery phases that precede the restore. */
-const beforeHold = ['Save a snapshot of ', 'Send the snapshot to '];
+const phasesBeforeRestore = ['Save a snapshot of ', 'Send the snapshot to '];
 
 /** Timeout for the repair of a node that returns after `--give-up`. */
 const rejoinMsMax = 60_000;
@@ -26,7 +26,7 @@ const rejoinMsMax = 60_000;
 const wipedMsMax = 300_000;
 
 /** `wiped` selects only the wiped-majority test, which runs for each etcd version and cluster size. */
-export function tellRecoverRows(version: EtcdVersion, count: number, rows: 'all' | 'wiped'): void {
+export function defineRecoverTests(version: EtcdVersion, count: number, selection: 'all' | 'wiped'): void {
   let world: HealingWorld;
   const majority = Math.floor(count / 2) + 1;
   const recover = (...more: string[]) =>
@@ -46,7 +46,7 @@ export function tellRecoverRows(version: EtcdVersion, count: number, rows: 'all'
     async () => {
       const writer = await Writer.start(world.cluster, 'last/');
       await waitFor('writes', () => writer.count > 50, 60_000);
-      const former = world.cluster.record()!.clusterId;
+      const previousId = world.cluster.record()!.clusterId;
       const [lost, survivors] = [world.nodes.slice(0, majority), world.nodes.slice(majority)];
       // Wait until the survivors' agents have persisted a served read, so that it is known after a power failure.
       await waitFor(
@@ -67,15 +67,17 @@ export function tellRecoverRows(version: EtcdVersion, count: number, rows: 'all'
       const written = await writer.stop();
       const shown = await recover('--dry-run', '-o', 'json');
       expect(shown.code, describeOutcome(shown)).toBe(0);
-      const told = view(shown);
-      expect(told.outcome).toBe('recover');
-      expect(told.survivors).toHaveLength(count - majority);
+      const report = view(shown);
+      expect(report.outcome).toBe('recover');
+      expect(report.survivors).toHaveLength(count - majority);
 
       // Kill the command in each phase. It starts over until the agents are paused, and needs --resume from then on.
-      let underWay = false;
-      for (const phase of rows === 'all' ? [...beforeHold, ...restorePhases] : ['Stop etcd', 'Start etcd']) {
-        const args = underWay ? ['--resume'] : confirmed;
-        underWay = !beforeHold.includes(phase);
+      let inProgress = false;
+      for (const phase of selection === 'all'
+        ? [...phasesBeforeRestore, ...restorePhases]
+        : ['Stop etcd', 'Start etcd']) {
+        const args = inProgress ? ['--resume'] : confirmed;
+        inProgress = !phasesBeforeRestore.includes(phase);
         const running = world.cluster.startCoordinator(['recover', ...args], { timeoutMs: 120_000 });
         const early = running.ended.then((outcome) => {
           throw new Error(`recover exited before phase "${phase}": ${describeOutcome(outcome)}`);
@@ -91,14 +93,14 @@ export function tellRecoverRows(version: EtcdVersion, count: number, rows: 'all'
       }
       const resumed = await recover('--resume');
       expect(resumed.code, describeOutcome(resumed)).toBe(0);
-      await world.whole(30_000);
-      expect(world.cluster.record()!.clusterId).not.toBe(former);
-      await expectBounded(written, told);
+      await world.waitUntilHealthy(30_000);
+      expect(world.cluster.record()!.clusterId).not.toBe(previousId);
+      await expectLossWithinReport(written, report);
     },
     wipedMsMax,
   );
 
-  if (rows === 'wiped') return;
+  if (selection === 'wiped') return;
 
   test('recover refuses a cluster that still has a quorum', async () => {
     const outcome = await recover(...confirmed);
@@ -119,11 +121,11 @@ export function tellRecoverRows(version: EtcdVersion, count: number, rows: 'all'
     await noQuorum();
     const outcome = await recover(...confirmed, '-o', 'json');
     expect(outcome.code, describeOutcome(outcome)).toBe(6);
-    const told = view(outcome);
-    expect(told.outcome).toBe('start');
-    expect(told.survivors).toHaveLength(count);
+    const report = view(outcome);
+    expect(report.outcome).toBe('start');
+    expect(report.survivors).toHaveLength(count);
     for (const { name } of killed)
-      expect(told.start?.find(({ node }) => node === name)?.commands).toEqual([
+      expect(report.start?.find(({ node }) => node === name)?.commands).toEqual([
         `coordinator --state ${world.cluster.stateDir} explain ${name}`,
       ]);
     await Promise.all(
@@ -133,13 +135,13 @@ export function tellRecoverRows(version: EtcdVersion, count: number, rows: 'all'
         await node.startAgent();
       }),
     );
-    await world.whole(60_000);
+    await world.waitUntilHealthy(60_000);
   });
 
   test('recover requires --give-up for an unreachable node, which later rejoins with a new member ID', async () => {
     const away = world.nodes[count - 1]!;
     const wiped = world.nodes.slice(0, majority - 1);
-    const former = await world.memberId(away);
+    const previousId = await world.memberId(away);
     await powerOff(away);
     await Promise.all(wiped.map((node) => wipe(node, 'killed')));
     await noQuorum();
@@ -149,21 +151,21 @@ export function tellRecoverRows(version: EtcdVersion, count: number, rows: 'all'
     const outcome = await recover(...confirmed, '--give-up', away.name);
     expect([0, 3], describeOutcome(outcome)).toContain(outcome.code);
     const others = world.nodes.filter((node) => node !== away);
-    await world.whole(30_000, others);
+    await world.waitUntilHealthy(30_000, others);
     await away.startAgent();
     await world.cluster.must(['recover', '--resume']);
-    await world.whole(rejoinMsMax);
-    expect(await world.memberId(away)).not.toBe(former);
+    await world.waitUntilHealthy(rejoinMsMax);
+    expect(await world.memberId(away)).not.toBe(previousId);
   });
 
   /** Asserts that no write acknowledged before the reported time was lost. */
-  async function expectBounded(written: Written, told: RecoverView): Promise<void> {
+  async function expectLossWithinReport(written: Written, report: RecoverView): Promise<void> {
     const listed = await etcdctl(world.cluster, world.nodes[0]!, ['get', 'last/', '--prefix', '--keys-only']);
-    const there = new Set(listed.split('\n'));
-    const before = told.losses?.kept.before;
-    expect(before, JSON.stringify(told)).toBeDefined();
+    const present = new Set(listed.split('\n'));
+    const before = report.losses?.kept.before;
+    expect(before, JSON.stringify(report)).toBeDefined();
     const lostAt = written.acknowledged.flatMap((key, at) =>
-      there.has(key) ? [] : [written.acknowledgedAtMs[at]!],
+      present.has(key) ? [] : [written.acknowledgedAtMs[at]!],
     );
     expect(lostAt.length, 'writes that were lost').toBeGreaterThan(20);
     for (const at of lostAt) expect(at).toBeGreaterThanOrEqual(Date.parse(before!));

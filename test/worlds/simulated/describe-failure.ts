@@ -3,16 +3,16 @@ import { maintenanceSeed, operatedIn } from './run-seed.js';
 import type { Job, JobResult } from './seed-worker.js';
 
 /** Matches the log lines that describe the run's setup and faults. */
-const doneToIt = / (seed|scenario|fault|danger) /;
+const setupOrFaultLine = / (seed|scenario|fault|danger) /;
 
 /** `logLinesMax` is the length of the log tail. */
-export function tellFailure({ job, failures, log }: JobResult, logLinesMax: number): string {
+export function describeFailure({ job, failures, log }: JobResult, logLinesMax: number): string {
   const lines = log.trimEnd().split('\n');
   const indented = (text: readonly string[], by: string) => text.map((line) => `${by}${line}`);
   return [
     `failed: ${nameOf(job)}`,
     ...indented(
-      lines.filter((line) => doneToIt.test(line)),
+      lines.filter((line) => setupOrFaultLine.test(line)),
       '  ',
     ),
     ...indented(failures, '  '),

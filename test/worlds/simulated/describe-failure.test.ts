@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { describeFailure } from './describe-failure.js';
 import type { Job, JobResult } from './seed-worker.js';
-import { tellFailure } from './tell-failure.js';
 
 function failed(job: Job): JobResult {
   const log = [
@@ -21,7 +21,7 @@ function failed(job: Job): JobResult {
 
 describe('a failure report', () => {
   it('lists all faults of the run, even those before the log tail, and the log tail', () => {
-    const lines = tellFailure(failed({ kind: 'seed', seed: '7', twice: true }), 1).split('\n');
+    const lines = describeFailure(failed({ kind: 'seed', seed: '7', twice: true }), 1).split('\n');
     expect(lines).toContain('      2.000 fault    {"kind":"kill","on":"etcd1"}');
     expect(lines).toContain('  I6 at 4.0 s: not healed');
     expect(lines.filter((line) => line.includes('agent'))).toEqual(['        4.000 etcd1    agent ends']);
@@ -39,6 +39,6 @@ describe('a failure report', () => {
       'npm run sim -- --scenario "a kill" --version 3.4.23 --verbose',
     ],
   ])('ends with the command that reproduces the run', (job, command) => {
-    expect(tellFailure(failed(job), 1).split('\n').at(-1)).toBe(`again: ${command}`);
+    expect(describeFailure(failed(job), 1).split('\n').at(-1)).toBe(`again: ${command}`);
   });
 });

@@ -19,13 +19,13 @@ import {
   waitFor,
 } from '../../support/index.js';
 import { eventLines, newestEvent, repairsOf } from './agent-record.js';
-import { replaceDifferent } from './data-rows.js';
-import { askEtcd, changeMembers, etcdctl, raiseAlarm } from './etcd-access.js';
+import { expectDivergedMemberRepaired } from './data-tests.js';
+import { changeMembers, etcdctl, raiseAlarm, withEtcdAdmin } from './etcd-access.js';
 import { divergeStore, hang, loseConf, powerOff, wipe } from './faults.js';
-import { HealingWorld, type Round, type RoundEnd } from './healing-world.js';
+import { HealingWorld, type Round, type RoundOptions } from './healing-world.js';
 
 /** The tests run in order on one three-member cluster. */
-export function tellProcessRows(version: EtcdVersion): void {
+export function defineProcessTests(version: EtcdVersion): void {
   let world: HealingWorld;
 
   beforeAll(async () => {
@@ -36,13 +36,13 @@ export function tellProcessRows(version: EtcdVersion): void {
   test('a killed follower and a killed leader are restarted with the same member IDs', async () => {
     const [follower, leader] = world.nodes;
     await world.makeLeader(leader!);
-    await untouched(async () => {
+    await roundWithoutRepair(async () => {
       await Promise.all([follower!.killEtcd(), leader!.killEtcd()]);
     });
   });
 
   test('after all agents and members are killed, starting the agents recovers the cluster', async () => {
-    await untouched(async () => {
+    await roundWithoutRepair(async () => {
       await Promise.all(world.nodes.map(powerOff));
       await Promise.all(world.nodes.map((node) => node.startAgent()));
     });
@@ -52,7 +52,7 @@ export function tellProcessRows(version: EtcdVersion): void {
     const [follower, leader] = world.nodes;
     await world.makeLeader(leader!);
     for (const node of [leader!, follower!]) {
-      const { events } = await untouched(async () => hang(node));
+      const { events } = await roundWithoutRepair(async () => hang(node));
       expect(events[node.name]!.join('\n')).toContain('done unhang restartEtcd');
     }
   });
@@ -62,15 +62,17 @@ export function tellProcessRows(version: EtcdVersion): void {
     test('a wiped member that catches up from a raft snapshot rejoins without a publish timeout', async () => {
       const [node, other] = world.nodes as [TestNode, TestNode, TestNode];
       const id = await world.memberId(node);
-      await askEtcd(world.cluster, other, async (admin) => {
+      await withEtcdAdmin(world.cluster, other, async (admin) => {
         for (let round = 0; round < 30; round += 1)
           await Promise.all(Array.from({ length: 50 }, (_, key) => admin.put(`filler${key}`, `${round}`)));
       });
       // No client writes, so the leader sends its snapshot when it has the new member's name to replicate.
       const repairs = repairsOf(node).length;
       await wipe(node, 'killed');
-      await world.orTold(waitFor('the repair', () => repairsOf(node).length > repairs, 60_000, 100));
-      await world.whole(30_000);
+      await world.withEventsOnFailure(
+        waitFor('the repair', () => repairsOf(node).length > repairs, 60_000, 100),
+      );
+      await world.waitUntilHealthy(30_000);
       world.expectRepaired(node, 'rejoinDataGone', id);
       const log = node.read('agent', 'etcd.log');
       expect(log).toContain('"applied snapshot"');
@@ -83,7 +85,7 @@ export function tellProcessRows(version: EtcdVersion): void {
     const names = ['etcd.conf', 'etcd.pem', 'etcd-key.pem', 'etcd-root-ca.pem', 'peer.pem', 'peer-key.pem'];
     const read = () => names.map((name) => node.read('etc', name));
     const before = read();
-    const { events } = await untouched(() => loseConf(node));
+    const { events } = await roundWithoutRepair(() => loseConf(node));
     expect(read()).toEqual(before);
     expect(events[node.name]!.join('\n')).toContain('done restoreFiles');
   });
@@ -91,7 +93,7 @@ export function tellProcessRows(version: EtcdVersion): void {
   test('a learner or voter that is added but never started is removed by a single agent', async () => {
     const [port] = await freePorts(1);
     for (const more of version === '3.3.25' ? [[]] : [['--learner'], []]) {
-      const { events } = await untouched(async () => {
+      const { events } = await roundWithoutRepair(async () => {
         const url = `--peer-urls=https://127.0.0.1:${port}`;
         await changeMembers(world.cluster, world.nodes[0]!, 'add', 'ghost', url, ...more);
       });
@@ -115,8 +117,10 @@ export function tellProcessRows(version: EtcdVersion): void {
     );
     expect(repairsOf(node!)).toHaveLength(repairs);
     await wipe(node!, 'killed');
-    await world.orTold(waitFor('the repair', () => repairsOf(node!).length > repairs, 60_000, 100));
-    await world.whole(30_000);
+    await world.withEventsOnFailure(
+      waitFor('the repair', () => repairsOf(node!).length > repairs, 60_000, 100),
+    );
+    await world.waitUntilHealthy(30_000);
     expect(await world.admin(other!).alarms()).toEqual([{ memberId: id, type: 'NOSPACE' }]);
     await etcdctl(world.cluster, other!, ['alarm', 'disarm']);
   });
@@ -124,9 +128,9 @@ export function tellProcessRows(version: EtcdVersion): void {
   // This test takes minutes on 3.3.25, which heal-data covers.
   if (version !== '3.3.25') {
     test('a member with a diverged store rejoins, and the CORRUPT alarm is cleared', async () => {
-      const [different, other] = world.nodes as [TestNode, TestNode, TestNode];
+      const [diverged, other] = world.nodes as [TestNode, TestNode, TestNode];
       await world.makeLeader(other);
-      await replaceDifferent(world, 'follower', [different, other]);
+      await expectDivergedMemberRepaired(world, 'follower', [diverged, other]);
     });
   }
 
@@ -140,21 +144,23 @@ export function tellProcessRows(version: EtcdVersion): void {
       await ask(...args.split(' '));
     const mark = newestEvent(node);
     try {
-      const said = (rule: string) => () =>
+      const hasReported = (rule: string) => () =>
         eventLines(node, mark).some((line) => line.startsWith(`waiting ${rule} `));
-      await world.orTold(waitFor('the accessDenied event', said('accessDenied')));
+      await world.withEventsOnFailure(waitFor('the accessDenied event', hasReported('accessDenied')));
       await wipe(node, 'killed');
-      await world.orTold(waitFor('the repair to be reported as waiting', said('rejoinDataGone')));
+      await world.withEventsOnFailure(
+        waitFor('the repair to be reported as waiting', hasReported('rejoinDataGone')),
+      );
       await sleep(2_000);
-      const told = eventLines(node, mark);
-      expect(told.filter((line) => /^(decided|done|failed) /.test(line))).toEqual([]);
-      expect(told.join('\n')).not.toContain('quorumLost');
+      const newEvents = eventLines(node, mark);
+      expect(newEvents.filter((line) => /^(decided|done|failed) /.test(line))).toEqual([]);
+      expect(newEvents.join('\n')).not.toContain('quorumLost');
       expect((await world.list([other]))!.map((member) => member.id)).toContain(id);
-      const mended = async () => {
+      const grantAgentRole = async () => {
         await ask('user', 'add', ...(version === '3.3.25' ? ['etcd:unknown'] : ['etcd', '--no-password']));
         await ask('user', 'grant-role', 'etcd', 'root');
       };
-      await world.round(mended, { repaired: [node] });
+      await world.round(grantAgentRole, { repaired: [node] });
       world.expectRepaired(node, 'rejoinDataGone', id);
     } finally {
       await ask('auth', 'disable');
@@ -162,35 +168,35 @@ export function tellProcessRows(version: EtcdVersion): void {
   });
 
   test('a member whose store silently diverges is detected and rejoins, and healthy members can restart', async () => {
-    const [different, ...good] = world.nodes as [TestNode, TestNode, TestNode];
-    const oldId = await world.memberId(different);
+    const [diverged, ...good] = world.nodes as [TestNode, TestNode, TestNode];
+    const oldId = await world.memberId(diverged);
     const value = 'a-value-of-which-a-byte-will-be-another';
-    await askEtcd(world.cluster, good[0]!, (admin) => admin.put('silently', value));
+    await withEtcdAdmin(world.cluster, good[0]!, (admin) => admin.put('silently', value));
     // Corrupt the store while etcd runs, as a faulty disk or memory would.
-    await waitFor('the value in the store', () => divergeStore(different, value) > 0);
+    await waitFor('the value in the store', () => divergeStore(diverged, value) > 0);
     for (const node of good) {
       await node.killEtcd();
-      await world.whole(30_000);
+      await world.waitUntilHealthy(30_000);
     }
-    await world.orTold(
-      waitFor('the repair', () => repairsOf(different).at(-1)?.oldMemberId === oldId, 120_000, 100),
+    await world.withEventsOnFailure(
+      waitFor('the repair', () => repairsOf(diverged).at(-1)?.oldMemberId === oldId, 120_000, 100),
     );
-    await world.whole(30_000);
-    world.expectRepaired(different, 'rejoinHashDiffers', oldId);
-    const read = await askEtcd(world.cluster, different, (admin) => admin.get('silently'));
+    await world.waitUntilHealthy(30_000);
+    world.expectRepaired(diverged, 'rejoinHashDiffers', oldId);
+    const read = await withEtcdAdmin(world.cluster, diverged, (admin) => admin.get('silently'));
     expect(read).toEqual({ kind: 'found', value });
   }, 300_000);
 
   test("another cluster's data is neither started nor moved, and the member resumes with its own data", async () => {
     const node = world.nodes[0]!;
     const own = join(node.dir, 'own-data');
-    await untouched(async () => {
+    await roundWithoutRepair(async () => {
       await powerOff(node);
       renameSync(node.dataDir, own);
-      await makeForeign(world, node);
+      await createForeignDataDir(world, node);
       const mark = newestEvent(node);
       await node.startAgent();
-      await world.orTold(
+      await world.withEventsOnFailure(
         waitFor('the waiting event', () =>
           eventLines(node, mark).some((line) => /^waiting foreignData/.test(line)),
         ),
@@ -213,7 +219,7 @@ export function tellProcessRows(version: EtcdVersion): void {
     const disk = mountSmall(node.dataDir, '600m', (why) => context.skip(why));
     try {
       await node.startAgent();
-      await world.orTold(
+      await world.withEventsOnFailure(
         waitFor('the waiting event', () =>
           eventLines(node, mark).some((line) => /^waiting newDisk/.test(line)),
         ),
@@ -245,7 +251,7 @@ export function tellProcessRows(version: EtcdVersion): void {
       );
     const log = join(disk.path, 'application.log');
     writeFileSync(log, Buffer.alloc(statfsSync(disk.path).bavail * 4_096 - 200 * 1024 ** 2));
-    for (const _ of [1, 2]) await untouched(() => node.killEtcd());
+    for (const _ of [1, 2]) await roundWithoutRepair(() => node.killEtcd());
     const { stdout, stderr } = await status(3);
     const explained = (await world.cluster.must(['explain', node.name])).stdout;
     for (const text of [stdout + stderr, explained]) {
@@ -259,18 +265,21 @@ export function tellProcessRows(version: EtcdVersion): void {
   }
 
   /** Runs a round and asserts that no member ID changed and no repair ran. */
-  async function untouched(fault: () => Promise<void>, ends: RoundEnd = {}): Promise<Round> {
+  async function roundWithoutRepair(
+    fault: () => Promise<void>,
+    roundOptions: RoundOptions = {},
+  ): Promise<Round> {
     const ids = async () => Promise.all(world.nodes.map((node) => world.memberId(node)));
     const repairs = () => world.nodes.map((node) => repairsOf(node).length);
     const before = { ids: await ids(), repairs: repairs() };
-    const round = await world.round(fault, ends);
+    const round = await world.round(fault, roundOptions);
     expect({ ids: await ids(), repairs: repairs() }).toEqual(before);
     return round;
   }
 }
 
 /** Creates the data directory of a single-member cluster with a real etcd that no agent manages. */
-async function makeForeign(world: HealingWorld, node: TestNode): Promise<void> {
+async function createForeignDataDir(world: HealingWorld, node: TestNode): Promise<void> {
   mkdirSync(node.dataDir, { mode: 0o700 });
   const [client, peer] = await freePorts(2);
   const url = `http://127.0.0.1:${peer}`;
@@ -280,9 +289,9 @@ async function makeForeign(world: HealingWorld, node: TestNode): Promise<void> {
     ...['--listen-client-urls', `http://127.0.0.1:${client}`],
     ...['--advertise-client-urls', `http://127.0.0.1:${client}`],
   ];
-  const stranger = startProgram(world.cluster.binaries.etcd, args);
+  const foreignEtcd = startProgram(world.cluster.binaries.etcd, args);
   // etcd creates the WAL last, and the WAL identifies the cluster and member.
   const wal = join(node.dataDir, 'member', 'wal');
   await waitFor('etcd to create its WAL', () => namesIn(wal).some((name) => name.endsWith('.wal')), 60_000);
-  await killAndWait(stranger.pid);
+  await killAndWait(foreignEtcd.pid);
 }

@@ -84,7 +84,7 @@ export class RestoreWorld {
   }
 
   /** Runs the command, and kills it when it begins this phase. */
-  async cutShort(args: readonly string[], phase: string): Promise<Outcome> {
+  async interruptAt(args: readonly string[], phase: string): Promise<Outcome> {
     const running = this.cluster.startCoordinator(args);
     running.onLine((line) => {
       if (line.startsWith(phase)) running.kill('SIGKILL');
@@ -97,21 +97,21 @@ export class RestoreWorld {
    * so on, until a final `--resume` completes it. Also asserts that other mutating commands refuse to run and name the
    * unfinished operation.
    */
-  async killedAt(
+  async injectFaultAtEachPhase(
     args: readonly string[],
     phases: readonly string[],
-    strike: (running: Running) => void | Promise<void>,
+    injectFault: (running: Running) => void | Promise<void>,
   ): Promise<void> {
     let command = args;
     for (const phase of phases) {
       const running = this.cluster.startCoordinator(command);
-      let struck: Promise<void> | undefined;
+      let injected: Promise<void> | undefined;
       running.onLine((line) => {
-        if (line.startsWith(phase)) struck ??= Promise.resolve(strike(running));
+        if (line.startsWith(phase)) injected ??= Promise.resolve(injectFault(running));
       });
       const outcome = await running.ended;
-      expect(struck, `phase "${phase}" started: ${describeOutcome(outcome)}`).toBeDefined();
-      await struck;
+      expect(injected, `phase "${phase}" started: ${describeOutcome(outcome)}`).toBeDefined();
+      await injected;
       if (outcome.code === 0) break;
       if (phase === 'Start etcd') {
         const others = [
@@ -147,14 +147,14 @@ export class RestoreWorld {
 
   /** The highest revision that any member reports. */
   async revision(): Promise<bigint> {
-    const told = await Promise.all(this.nodes.map((node) => this.healing.status(node)));
-    return told.reduce((most, status) => {
+    const statuses = await Promise.all(this.nodes.map((node) => this.healing.status(node)));
+    return statuses.reduce((most, status) => {
       const revision = BigInt(status?.revision ?? '0');
       return revision > most ? revision : most;
     }, 0n);
   }
 
-  aside(node: TestNode): string[] {
+  quarantinedDirs(node: TestNode): string[] {
     return readdirSync(dirname(node.dataDir)).filter((name) =>
       name.startsWith(`${basename(node.dataDir)}.quarantine-`),
     );
@@ -162,7 +162,7 @@ export class RestoreWorld {
 
   /** Asserts that the cluster matches its record, that no agent is paused, and that each etcd.conf says `existing`. */
   async settled(): Promise<void> {
-    await this.healing.whole(30_000);
+    await this.healing.waitUntilHealthy(30_000);
     const record = this.cluster.record()!;
     for (const node of this.nodes) {
       const status = await this.healing.status(node);
@@ -178,11 +178,11 @@ export class RestoreWorld {
   }
 }
 
-const ofSnapshot = 'changed\nof the snapshot\nkept/a\nof the snapshot\n';
-const ofLater = 'changed\nlater\nkept/a\nof the snapshot\nlater/b\nlater\n';
+const snapshotKeys = 'changed\nof the snapshot\nkept/a\nof the snapshot\n';
+const latestKeys = 'changed\nlater\nkept/a\nof the snapshot\nlater/b\nlater\n';
 
 /** One cluster for all tests of a file. */
-function begin(version: EtcdVersion): () => RestoreWorld {
+function sharedWorld(version: EtcdVersion): () => RestoreWorld {
   let world: RestoreWorld;
   beforeAll(async () => {
     world = await RestoreWorld.start(version);
@@ -191,7 +191,7 @@ function begin(version: EtcdVersion): () => RestoreWorld {
   return () => world;
 }
 
-function tellPlainRestore(world: () => RestoreWorld): void {
+function defineRestoreAndUndoTests(world: () => RestoreWorld): void {
   test('restore replaces all data with the snapshot under a new cluster ID, and keeps the previous data', async () => {
     const before = world().cluster.record()!;
     const outcome = await world().restore();
@@ -201,9 +201,9 @@ function tellPlainRestore(world: () => RestoreWorld): void {
     );
     expect(outcome.stderr).toContain('from this cluster: etcd0 had identical keys');
     await world().settled();
-    expect(await world().keys()).toBe(ofSnapshot);
+    expect(await world().keys()).toBe(snapshotKeys);
     expect(world().cluster.record()!.clusterId).not.toBe(before.clusterId);
-    for (const node of world().nodes) expect(world().aside(node)).toHaveLength(1);
+    for (const node of world().nodes) expect(world().quarantinedDirs(node)).toHaveLength(1);
   });
 
   test('restore undo brings back the previous cluster, including writes made after the snapshot', async () => {
@@ -213,23 +213,23 @@ function tellPlainRestore(world: () => RestoreWorld): void {
     expect(outcome.stderr).toMatch(/will reuse revisions .*: stop Kubernetes API servers, Patroni/);
     expect(outcome.stderr).toMatch(/moved backward: restart Kubernetes API servers, Patroni/);
     await world().settled();
-    expect(await world().keys()).toBe(ofLater);
+    expect(await world().keys()).toBe(latestKeys);
   });
 }
 
 /** Tests restore and undo, first uninterrupted and then with a kill in every phase. */
-export function tellRestoreRows(version: EtcdVersion): void {
-  const world = begin(version);
+export function defineRestoreTests(version: EtcdVersion): void {
+  const world = sharedWorld(version);
   const newer = etcdVersions.find((each) => minorOf(each) > minorOf(version));
 
   test('restore refuses a corrupt, missing or newer-version snapshot without changing the cluster record', async () => {
     const { dir } = world().cluster;
-    const whole = readFileSync(world().file);
-    const flipped = Buffer.from(whole);
-    flipped[whole.length >> 1]! ^= 1;
+    const intact = readFileSync(world().file);
+    const flipped = Buffer.from(intact);
+    flipped[intact.length >> 1]! ^= 1;
     const files: readonly (readonly [string, Buffer | undefined, number, RegExp])[] = [
       ['flipped.db', flipped, 1, /is not a valid snapshot[\s\S]*checksum does not match/],
-      ['cut.db', whole.subarray(0, whole.length - 4096), 1, /is not a valid snapshot/],
+      ['cut.db', intact.subarray(0, intact.length - 4096), 1, /is not a valid snapshot/],
       ['empty.db', Buffer.alloc(0), 1, /is not a valid snapshot/],
       ['text.db', Buffer.from('not a database\n'.repeat(5_000)), 1, /is not a valid snapshot/],
       ['absent.db', undefined, 2, /no such file: [\s\S]*coordinator --state \S+ snapshot list/],
@@ -251,48 +251,50 @@ export function tellRestoreRows(version: EtcdVersion): void {
     expect(readFileSync(join(world().cluster.stateDir, 'bootstrap.json'), 'utf8')).toBe(before);
   });
 
-  tellPlainRestore(world);
+  defineRestoreAndUndoTests(world);
 
   test('a restore killed in every phase blocks other changes, and --resume completes it', async () => {
-    await world().killedAt(
+    await world().injectFaultAtEachPhase(
       ['restore', world().file, '--yes', '--confirm', 'test'],
       restorePhases,
       (running) => running.kill('SIGKILL'),
     );
     await world().settled();
-    expect(await world().keys()).toBe(ofSnapshot);
+    expect(await world().keys()).toBe(snapshotKeys);
   });
 
   test('an undo killed in every phase is completed by --resume', async () => {
-    await world().killedAt(['restore', 'undo', '--yes', '--confirm', 'test'], undoPhases, (running) =>
-      running.kill('SIGKILL'),
+    await world().injectFaultAtEachPhase(
+      ['restore', 'undo', '--yes', '--confirm', 'test'],
+      undoPhases,
+      (running) => running.kill('SIGKILL'),
     );
     await world().settled();
-    expect(await world().keys()).toBe(ofLater);
+    expect(await world().keys()).toBe(latestKeys);
   });
 
   test('a restore completes with --resume after an agent, and sometimes its etcd, is killed in every phase', async () => {
     let turn = 0;
-    await world().killedAt(
+    await world().injectFaultAtEachPhase(
       ['restore', world().file, '--yes', '--confirm', 'test'],
       restorePhases,
       async () => {
         const node = world().nodes[turn % world().nodes.length]!;
         turn += 1;
-        await node.endAgent();
+        await node.terminateAgent();
         for (const pid of turn % 2 === 0 ? node.etcdPids() : []) kill(pid, 'SIGKILL');
         await node.startAgent();
       },
     );
     await world().settled();
-    expect(await world().keys()).toBe(ofSnapshot);
+    expect(await world().keys()).toBe(snapshotKeys);
   });
 
   test('undo rolls back an interrupted restore, and a member whose previous data is corrupt is repaired', async () => {
-    const former = world().cluster.record()!.clusterId;
+    const previousId = world().cluster.record()!.clusterId;
     const before = await world().keys();
     const file = world().file;
-    const cut = await world().cutShort(['restore', file, '--yes', '--confirm', 'test'], 'Start etcd');
+    const cut = await world().interruptAt(['restore', file, '--yes', '--confirm', 'test'], 'Start etcd');
     expect(cut.signal).toBe('SIGKILL');
     const status = await world().cluster.coordinator(['status']);
     expect(status.stdout).toMatch(
@@ -305,7 +307,7 @@ export function tellRestoreRows(version: EtcdVersion): void {
     expect(outcome.stderr).toMatch(
       /etcd1 was rolled back but is not healthy: coordinator --state \S+ explain etcd1/,
     );
-    expect(world().cluster.record()!.clusterId).toBe(former);
+    expect(world().cluster.record()!.clusterId).toBe(previousId);
     await world().settled();
     expect(await world().keys()).toBe(before);
   });

@@ -11,9 +11,9 @@ import {
   describeOutcome,
   type EtcdVersion,
   etcdBinaries,
+  etcdctlTimeouts,
   killAndWait,
   type Outcome,
-  patientEtcdctl,
   programs,
   runProgram,
   type TestCluster,
@@ -21,7 +21,7 @@ import {
   waitFor,
 } from '../../support/index.js';
 
-export function tellMainJob(version: EtcdVersion): void {
+export function defineBootstrapTests(version: EtcdVersion): void {
   let cluster: TestCluster;
   let bootstrapped: Outcome;
 
@@ -59,7 +59,7 @@ export function tellMainJob(version: EtcdVersion): void {
     const coordinator = [process.execPath, programs.coordinator, '--state', cluster.stateDir].join(' ');
     const words = `eval "$(${coordinator} env)"; etcdctl put greeting hello; etcdctl get greeting --print-value-only`;
     // Simulate an ETCDCTL_API setting left over from an old etcd.
-    const env = { PATH: `${dirname(etcdctl)}:${process.env.PATH}`, ETCDCTL_API: '2', ...patientEtcdctl };
+    const env = { PATH: `${dirname(etcdctl)}:${process.env.PATH}`, ETCDCTL_API: '2', ...etcdctlTimeouts };
     const outcome = await runProgram('/bin/sh', ['-ec', words], { env });
     expect(outcome, describeOutcome(outcome)).toMatchObject({ code: 0, stdout: 'OK\nhello\n', stderr: '' });
   });
@@ -179,21 +179,21 @@ export function tellMainJob(version: EtcdVersion): void {
   // This test must run last, because it destroys the cluster.
   test('status and health exit with 0, 3, 4 and 5 as agents and members are killed', async () => {
     const [first, second, third] = cluster.nodes;
-    await ends({ status: 0, health: 0 });
-    await first!.endAgent();
-    await ends({ status: 3, health: 0 });
+    await expectExitCodes({ status: 0, health: 0 });
+    await first!.terminateAgent();
+    await expectExitCodes({ status: 3, health: 0 });
     await killAndWait(first!.etcdPid()!);
-    await ends({ status: 3, health: 3 });
-    await second!.endAgent();
+    await expectExitCodes({ status: 3, health: 3 });
+    await second!.terminateAgent();
     await killAndWait(second!.etcdPid()!);
-    await ends({ status: 4, health: 4 });
-    await third!.endAgent();
+    await expectExitCodes({ status: 4, health: 4 });
+    await third!.terminateAgent();
     await killAndWait(third!.etcdPid()!);
-    await ends({ status: 5, health: 5 });
+    await expectExitCodes({ status: 5, health: 5 });
   });
 
   /** Retries, because killing the leader leaves the cluster without one until the election finishes. */
-  async function ends(expected: { status: number; health: number }): Promise<void> {
+  async function expectExitCodes(expected: { status: number; health: number }): Promise<void> {
     const outcomes = async () => {
       const [status, health] = await Promise.all([
         cluster.coordinator(['status']),

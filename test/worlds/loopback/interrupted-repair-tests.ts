@@ -6,12 +6,12 @@ import { beforeAll, expect, test } from 'vitest';
 import { type EtcdVersion, seeded } from '../../support/index.js';
 import { wipe } from './faults.js';
 import { HealingWorld } from './healing-world.js';
-import { strikeAtEveryStage, strikeAtRandom, type Victim } from './strikes.js';
+import { injectFaultAtEveryStage, injectFaultsAtRandom, type Victim } from './repair-faults.js';
 
 const everyVictim: readonly Victim[] = ['agent and etcd', 'agent', 'etcd'];
 
 /** The tests run in order on one three-member cluster. The simulation covers each kind of kill at every step. */
-export function tellInterruptedRows(version: EtcdVersion): void {
+export function defineInterruptedRepairTests(version: EtcdVersion): void {
   let world: HealingWorld;
 
   beforeAll(async () => {
@@ -29,7 +29,7 @@ export function tellInterruptedRows(version: EtcdVersion): void {
       await world.round(
         async () => {
           await wipe(leader, 'running');
-          ({ at } = await strikeAtEveryStage(leader, victim, 90_000));
+          ({ at } = await injectFaultAtEveryStage(leader, victim, 90_000));
         },
         { repaired: [leader], withinMs: 90_000 },
       );
@@ -49,7 +49,7 @@ export function tellInterruptedRows(version: EtcdVersion): void {
       await world.round(
         async () => {
           await wipe(node, 'killed');
-          const { at } = await strikeAtRandom(node, seeded(seed), { times: 5, withinMs: 400 });
+          const { at } = await injectFaultsAtRandom(node, seeded(seed), { times: 5, withinMs: 400 });
           expect(at, 'injected faults').not.toEqual([]);
         },
         { repaired: [node], withinMs: 90_000 },

@@ -9,7 +9,7 @@ import type { HealingWorld } from './healing-world.js';
  * Kills etcd, moves its data aside, removes the node's member entries and adds a new one. Then runs etcd until it is
  * healthy, and kills it so that the agent can take over. Returns the new member ID.
  */
-export async function replaceByHand(world: HealingWorld, node: TestNode): Promise<string> {
+export async function replaceManually(world: HealingWorld, node: TestNode): Promise<string> {
   const { cluster } = world;
   const others = world.nodes.filter((each) => each !== node);
   await Promise.all(node.etcdPids().map(killAndWait));
@@ -26,7 +26,7 @@ export async function replaceByHand(world: HealingWorld, node: TestNode): Promis
     ETCD_INITIAL_CLUSTER_STATE: 'existing',
   };
   const running = startProgram(cluster.binaries.etcd, [], { env });
-  await world.orTold(
+  await world.withEventsOnFailure(
     waitFor(
       'the manually started member to serve',
       async () => (await world.list([node])) !== undefined,

@@ -20,7 +20,7 @@ export const checkoutInHost = '/opt/etcd-agent';
 export const nodeInHost = '/opt/etcd-agent-node';
 
 /** The resources of one lab. A checkout can run one lab per slot at a time. */
-export interface Bay {
+export interface Slot {
   /** Starts at 1. */
   readonly number: number;
   /** The prefix of every machine-wide name that the lab creates. */
@@ -31,22 +31,22 @@ export interface Bay {
   readonly lockFile: string;
 }
 
-const baysMax = 2;
-export const bays: readonly Bay[] = Array.from({ length: baysMax }, (_, at) => bayOf(at + 1));
+const slotsMax = 2;
+export const slots: readonly Slot[] = Array.from({ length: slotsMax }, (_, at) => slotOf(at + 1));
 
 /** Makes a child run use its parent's slot. */
-export const bayVariable = 'ETCD_AGENT_TEST_BAY';
+export const slotVariable = 'ETCD_AGENT_TEST_SLOT';
 
 /** This process's slot. vitest numbers its workers from 1. */
-export const bay: Bay =
-  bays[(Number(process.env[bayVariable] ?? process.env.VITEST_POOL_ID ?? 1) - 1) % baysMax] ?? bays[0]!;
-export const { prefix, runDir } = bay;
+export const slot: Slot =
+  slots[(Number(process.env[slotVariable] ?? process.env.VITEST_POOL_ID ?? 1) - 1) % slotsMax] ?? slots[0]!;
+export const { prefix, runDir } = slot;
 
 /** The network namespace of the bridge; the coordinator runs in it. */
 export const labNamespace = namespaceOf('bridge');
 
 /** The name of a host's network namespace, which is also its systemd-nspawn machine name. */
-export function namespaceOf(host: string, of = bay): string {
+export function namespaceOf(host: string, of = slot): string {
   return `${of.prefix}-${host}`;
 }
 
@@ -55,7 +55,7 @@ export function namespaceConfig(namespace: string): string {
   return join('/etc/netns', namespace);
 }
 
-function bayOf(number: number): Bay {
+function slotOf(number: number): Slot {
   const digest = createHash('sha256').update(checkout).digest('hex').slice(0, 6);
   return {
     number,
