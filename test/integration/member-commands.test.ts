@@ -174,7 +174,7 @@ async function observeState() {
     })),
     nodes: world.nodes.map((node) => ({
       name: node.name,
-      spec: node.read('agent', 'spec.json'),
+      spec: node.read('agent', 'member-spec.json'),
       repairs: repairsOf(node).length,
       quarantines: quarantinesOn(node),
     })),
