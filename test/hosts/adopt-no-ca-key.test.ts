@@ -102,7 +102,7 @@ function adoptWithoutCaKey(lab: Lab): void {
     expect(await acceptedAsPeer(lab, previous)).toEqual([false, false, false]);
     const withOldCertificate = { ...previous, tls: { ...previous.tls!, cacert: tls.cacert } };
     expect((await etcdctl(withOldCertificate, '--command-timeout=3s', 'get', 'a')).code).not.toBe(0);
-    expect(await adoption.hardeningLeft()).toEqual(['etcd.plaintext']);
+    expect(await adoption.hardeningLeft()).toEqual(['etcd.plaintext', 'v2Api']);
   });
 
   test('a removed setting cannot be restored, and the CAs can be rotated', async () => {
