@@ -82,12 +82,11 @@ async function httpCluster(
   };
 }
 
-const sharing = rotatingEtcd('3.5.30');
-const variants: [EtcdVersion, 'shared' | 'separate'][] = [['3.4.23', 'separate']];
+const version = rotatingEtcd('3.5.30', '3.4.23', '3.7.5');
 // Only etcd 3.5 and later serve http and https on the same port.
-if (sharing >= '3.5') variants.push([sharing, 'shared']);
+const ports = version >= '3.5' ? 'shared' : 'separate';
 
-describe.each(variants)('etcd %s, %s ports', (version, ports) => {
+describe(`etcd ${version}, ${ports} ports`, () => {
   let subject: Awaited<ReturnType<typeof httpCluster>>;
   let world: HealingWorld;
   let writer: HttpWriter;

@@ -2,8 +2,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
-import { setPriority } from 'node:os';
+import { constants, setPriority } from 'node:os';
 import { join, relative } from 'node:path';
+import { setup as removeAbandonedLabs } from '../hosts/lab/leftovers.js';
 import { firstPort, portsPerWorker } from '../support/ports.js';
 import { root } from '../support/programs.js';
 import { isHostJob, type Job, nextJob } from './plan.js';
@@ -11,6 +12,7 @@ import { isHostJob, type Job, nextJob } from './plan.js';
 /** Jobs that only compute yield the CPU to those that have timeouts. */
 const computeNiceness = 10;
 const failureLinesMax = 300;
+const stopSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const logs = join(root, '.cache', 'vitest');
 
 export interface QueueOptions {
@@ -35,7 +37,7 @@ interface RunningJob {
   readonly result: Promise<JobResult>;
 }
 
-/** Prints a line for each job when it finishes. After SIGINT or SIGTERM, waits for the running jobs and exits. */
+/** Prints a line for each job when it finishes. After a signal, stops the running jobs and exits. */
 export async function runJobs(jobs: readonly Job[], options: QueueOptions): Promise<JobResult[]> {
   mkdirSync(logs, { recursive: true });
   const waiting = [...jobs];
@@ -43,11 +45,11 @@ export async function runJobs(jobs: readonly Job[], options: QueueOptions): Prom
   const results: JobResult[] = [];
   let signalCode: number | undefined;
   const stop = (signal: NodeJS.Signals): void => {
-    signalCode = signal === 'SIGINT' ? 130 : 143;
+    signalCode = 128 + constants.signals[signal];
     waiting.length = 0;
-    for (const { child } of running) child.kill(signal);
+    for (const { child } of running) terminateGroup(child);
   };
-  process.on('SIGINT', stop).on('SIGTERM', stop);
+  for (const signal of stopSignals) process.on(signal, stop);
   while (waiting.length + running.length > 0) {
     const job = nextJob(
       waiting,
@@ -64,9 +66,10 @@ export async function runJobs(jobs: readonly Job[], options: QueueOptions): Prom
     results.push(result);
     if (signalCode === undefined) report(finished.job, result, `[${results.length}/${jobs.length}]`);
   }
-  process.off('SIGINT', stop).off('SIGTERM', stop);
-  if (signalCode !== undefined) process.exit(signalCode);
-  return results;
+  for (const signal of stopSignals) process.off(signal, stop);
+  if (signalCode === undefined) return results;
+  await removeAbandonedLabs();
+  process.exit(signalCode);
 }
 
 function start(job: Job, running: readonly RunningJob[], { env, vitestArgs }: QueueOptions): RunningJob {
@@ -85,6 +88,7 @@ function start(job: Job, running: readonly RunningJob[], { env, vitestArgs }: Qu
       ...(isHostJob(job) && { ETCD_AGENT_TEST_SLOT: String(labSlot + 1) }),
     },
     stdio: ['ignore', log, log],
+    detached: true,
   });
   closeSync(log);
   if (['unit', 'simulated'].includes(job.project) && child.pid !== undefined)
@@ -102,6 +106,15 @@ function report({ file }: Job, { name, code, seconds }: JobResult, progress: str
   if (code === 0) return;
   console.log(readFileSync(logOf(name), 'utf8').split('\n').slice(-failureLinesMax).join('\n'));
   console.log(`full log: ${relative(root, logOf(name))}\n`);
+}
+
+/** Vitest does not pass a signal on to its workers, which would keep their clusters running. */
+function terminateGroup({ pid }: ChildProcess): void {
+  try {
+    process.kill(-pid!, 'SIGTERM');
+  } catch {
+    // The job has already exited.
+  }
 }
 
 function logOf(name: string): string {
