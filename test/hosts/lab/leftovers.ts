@@ -1,7 +1,4 @@
-/**
- * Removing what labs leave behind: this run's own when it ends, and at the start of a run what one that was killed has left in any
- * bay that nobody has.
- */
+/** Cleans up after labs: after this run's lab when it closes, and at startup after killed runs in any unlocked slot. */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { acquireLock, LockedError } from '@etcd-agent/platform';
 import { removeCgroups } from './cgroups.js';
@@ -17,7 +14,7 @@ import {
   slotVariable,
 } from './paths.js';
 
-/** Of an earlier run that was killed, or of this one. The bay's lock is held. */
+/** Removes the resources of this run or of a killed one. The caller must hold the slot's lock. */
 export async function removeLeftovers(of: Slot): Promise<void> {
   await removeCgroups(of);
   await removeNetwork(of);
@@ -30,22 +27,22 @@ export async function removeLeftovers(of: Slot): Promise<void> {
   for (const name of fiveHostNames) {
     rmSync(`/run/systemd/nspawn/propagate/${namespaceOf(name, of)}`, { recursive: true, force: true });
   }
-  // Last: where it is, something may be left.
+  // Removed last, because its presence shows that the cleanup is incomplete.
   rmSync(of.runDir, { recursive: true, force: true });
 }
 
-/** vitest calls it before the first file: not each run opens a lab in every bay. */
+/** vitest calls this before the first file, because a run may not open a lab in every slot. */
 export async function setup(): Promise<void> {
   // A job that was assigned a slot leaves the other one to its concurrent job.
   const own = process.env[slotVariable] === undefined ? slots : [ownSlot];
   for (const slot of own.filter(({ runDir }) => existsSync(runDir))) {
     try {
-      const lock = await acquireLock(slot.lockFile, 'removing what a killed run left');
-      // Where it does not work, the next lab in this bay says why.
+      const lock = await acquireLock(slot.lockFile, 'cleaning up after a killed run');
+      // If this fails, the next lab in this slot reports the reason.
       await removeLeftovers(slot).catch(() => {});
       await lock.release();
     } catch (error) {
-      // Somebody is at work there.
+      // Another run is using the slot.
       if (!(error instanceof LockedError)) throw error;
     }
   }

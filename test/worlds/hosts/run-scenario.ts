@@ -1,4 +1,4 @@
-/** Scenarios of `test/scenarios` on booted hosts, one after the other on one cluster. */
+/** Runs the scenarios of `test/scenarios` in sequence on one cluster of booted hosts. */
 import type { Host } from '../../hosts/lab/host.js';
 import { healPartitions, partitionNetwork } from '../../hosts/lab/partition.js';
 import type { Fault, FaultKind, Scenario, Target } from '../../scenarios/scenario.js';
@@ -16,9 +16,9 @@ import {
 } from './faults.js';
 import type { HostsWorld } from './hosts-world.js';
 
-/** After these a node is another member. */
+/** The node's member is replaced after these faults. */
 const replacing: readonly FaultKind[] = ['wipe', 'rollBack', 'reinstall'];
-/** A fault without one of these is made on loopback addresses just as well, and in less time. */
+/** A scenario without one of these faults runs equally well, and faster, on loopback addresses. */
 const hostOnlyFaults: readonly FaultKind[] = [
   'powerCut',
   'rollBack',
@@ -27,23 +27,23 @@ const hostOnlyFaults: readonly FaultKind[] = [
   'silence',
   'partition',
 ];
-/** Of a power cut at ten moments of a repair, all of which are simulated, one at which an agent of this world is in the middle of it. */
+/** The simulation cuts the power at ten points of a repair. On booted hosts, a repair is in progress at this one. */
 const midRepairMs = [3_500];
 
 const coveredElsewhere = [
-  // `test/hosts/healing.test.ts` tells more of it.
+  // `test/hosts/healing.test.ts` covers this in more detail.
   'a power cut of all hosts heals without a person',
-  // There is one in which the others have not got the same.
+  // Another scenario covers this with peers whose logs differ.
   'all hosts lose power and one comes back with an older disk: nothing is lost',
-  // There is one in which those that come back in between do not know better.
+  // Another scenario covers this with returning hosts that are unaware of the last writes.
   'the last writes are on a disk that comes back older and on a host that comes back last: nothing is lost',
-  // Of minutes, which are seconds here.
+  // This depends on delays of minutes, which are shortened to seconds here.
   'the last writes are on a disk that comes back older and, late, on a host that comes back after one that was away: nothing is lost',
 ];
 
 type Running = {
   readonly copies: Map<Host, string>;
-  /** They see nothing of the others. */
+  /** Hosts that are partitioned from all others. */
   readonly silenced: Set<Host>;
   readonly hostsOf: (on: Target) => readonly Host[];
 };
@@ -56,7 +56,7 @@ type Injectors = {
   ) => Promise<unknown>;
 };
 
-/** The faults of this world, on one host. Each ends when what it does by itself later is done too. */
+/** Injects a fault on one host. Each promise resolves after the fault's delayed actions have finished too. */
 const injectors: Injectors = {
   wipe: (host, { etcd }) => wipe(host, etcd),
   powerCut: (host, { forMs }) => powerCut(host, shortened(forMs)),
@@ -83,7 +83,7 @@ const injectors: Injectors = {
   },
 };
 
-/** Whether this world can make its faults, and shows more by it than the loopback world. */
+/** Whether booted hosts support the scenario's faults, and test more with them than the loopback world does. */
 export function isRunHere({ name, faults, ends }: Scenario): boolean {
   const isRepair = faults.some(({ fault }) => fault.kind === 'wipe');
   const cutMs = faults.find(({ fault }) => fault.kind === 'powerCut')?.atMs;
@@ -96,7 +96,9 @@ export function isRunHere({ name, faults, ends }: Scenario): boolean {
   );
 }
 
-/** Makes its faults while the application writes; in time all is whole again, and no acknowledged write is missing. */
+/**
+ * Injects the faults while the application writes. The cluster must recover in time and keep every acknowledged write.
+ */
 export async function runScenario(world: HostsWorld, { faults }: Scenario): Promise<void> {
   const leader = await world.leader();
   const [follower, secondFollower] = world.hosts.filter((host) => host !== leader);
@@ -126,7 +128,7 @@ export async function runScenario(world: HostsWorld, { faults }: Scenario): Prom
           ) => Promise<unknown>;
           const injection = Promise.all(hostsHit(fault).map((host) => inject(host, fault, world, running)));
           injections.push(injection);
-          // What comes after a copy needs it, and its own time.
+          // Later faults need the copy, so their schedule shifts by the time that it takes.
           const beganMs = performance.now();
           if (fault.kind === 'copyDisk') await injection;
           startMs += performance.now() - beganMs;
@@ -139,7 +141,7 @@ export async function runScenario(world: HostsWorld, { faults }: Scenario): Prom
   );
 }
 
-/** In this world people and power stations are quicker: policies are too, and a story must end. */
+/** Shortens long delays to limit the test's duration. The healing timeouts are short here too. */
 function shortened(ms: number): number {
   const keptMs = 5_000;
   return ms <= keptMs ? ms : keptMs + (ms - keptMs) / 20;
