@@ -7,7 +7,7 @@ const momentsMs = [1_200, 2_000, 2_500, 3_000, 3_500, 4_000, 5_000, 6_500, 8_000
 export const agentScenarios: readonly Scenario[] = [
   ...momentsMs.map(
     (atMs): Scenario => ({
-      name: `an agent killed ${atMs} ms after the data is gone resumes its repair`,
+      name: `an agent killed ${atMs} ms after a data wipe resumes its repair`,
       nodes: 3,
       faults: [
         { atMs: 0, fault: { kind: 'wipe', on: 'follower', etcd: 'killed' } },
@@ -18,7 +18,7 @@ export const agentScenarios: readonly Scenario[] = [
   ),
   ...momentsMs.map(
     (atMs): Scenario => ({
-      name: `a host that loses power ${atMs} ms after the data is gone resumes its repair`,
+      name: `a host that loses power ${atMs} ms after a data wipe resumes its repair`,
       nodes: 3,
       faults: [
         { atMs: 0, fault: { kind: 'wipe', on: 'leader', etcd: 'killed' } },
@@ -28,7 +28,7 @@ export const agentScenarios: readonly Scenario[] = [
     }),
   ),
   {
-    name: 'an agent that sleeps for two minutes in mid-repair goes on with what is true then',
+    name: 'an agent suspended for two minutes mid-repair resumes from the current cluster state',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'wipe', on: 'follower', etcd: 'killed' } },

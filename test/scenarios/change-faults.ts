@@ -5,7 +5,7 @@ const healed = { kind: 'healed', withinMs: 180_000 } as const;
 
 export const changeScenarios: readonly Scenario[] = [
   {
-    name: 'all members restart with other settings',
+    name: 'a change of etcd settings restarts all members, and the cluster is healthy afterwards',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'changeSettings' } }],
     ends: healed,
@@ -20,13 +20,13 @@ export const changeScenarios: readonly Scenario[] = [
     ends: { kind: 'waits', on: 'follower', rule: 'startEtcd' },
   },
   {
-    name: 'a node moves to another address',
+    name: 'the leader moves to a new address, and the cluster is healthy afterwards',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'moveNode', on: 'leader' } }],
     ends: healed,
   },
   {
-    name: 'a node is added, and later another host takes the place of the leader',
+    name: 'a node is added and a new host later replaces the leader, and the cluster is healthy afterwards',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'addNode' } },

@@ -3,31 +3,31 @@ import type { Scenario } from './scenario.js';
 
 export const dataScenarios: readonly Scenario[] = [
   {
-    name: 'a follower that is killed and wiped joins again',
+    name: 'a follower that is killed and wiped rejoins',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'wipe', on: 'follower', etcd: 'killed' } }],
     ends: { kind: 'healed', withinMs: 60_000 },
   },
   {
-    name: 'a leader that is killed and wiped joins again',
+    name: 'a leader that is killed and wiped rejoins',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'wipe', on: 'leader', etcd: 'killed' } }],
     ends: { kind: 'healed', withinMs: 60_000 },
   },
   {
-    name: 'a leader whose files are deleted while it runs joins again',
+    name: 'a leader that is wiped while running rejoins',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'wipe', on: 'leader', etcd: 'running' } }],
     ends: { kind: 'healed', withinMs: 90_000 },
   },
   {
-    name: 'a follower whose files are deleted while it runs joins again',
+    name: 'a follower that is wiped while running rejoins',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'wipe', on: 'follower', etcd: 'running' } }],
     ends: { kind: 'healed', withinMs: 90_000 },
   },
   {
-    name: 'of five, two that are wiped at once both join again',
+    name: 'two of five members that are wiped at once both rejoin',
     nodes: 5,
     faults: [
       { atMs: 0, fault: { kind: 'wipe', on: 'follower', etcd: 'killed' } },
@@ -36,7 +36,7 @@ export const dataScenarios: readonly Scenario[] = [
     ends: { kind: 'healed', withinMs: 240_000 },
   },
   {
-    name: 'of five, two that are wiped two seconds apart both join again',
+    name: 'two of five members that are wiped two seconds apart both rejoin',
     nodes: 5,
     faults: [
       { atMs: 0, fault: { kind: 'wipe', on: 'leader', etcd: 'killed' } },
@@ -45,13 +45,13 @@ export const dataScenarios: readonly Scenario[] = [
     ends: { kind: 'healed', withinMs: 240_000 },
   },
   {
-    name: 'a member with a damaged WAL joins again',
+    name: 'a member with a corrupt WAL rejoins',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'corruptWal', on: 'follower' } }],
     ends: { kind: 'healed', withinMs: 120_000 },
   },
   {
-    name: 'a member whose WAL is damaged a second time in the same way joins again a second time',
+    name: 'a member whose WAL is corrupted twice rejoins both times',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'corruptWal', on: 'follower' } },
@@ -61,13 +61,13 @@ export const dataScenarios: readonly Scenario[] = [
     ends: { kind: 'healed', withinMs: 240_000 },
   },
   {
-    name: 'a member with a truncated database joins again',
+    name: 'a member with a truncated database rejoins',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'truncateBolt', on: 'follower' } }],
     ends: { kind: 'healed', withinMs: 120_000 },
   },
   {
-    name: 'a host that comes back with an older disk joins again and loses no write',
+    name: 'a host that boots from a rolled-back disk rejoins without losing writes',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'copyDisk', on: 'follower' } },
@@ -76,7 +76,7 @@ export const dataScenarios: readonly Scenario[] = [
     ends: { kind: 'healed', withinMs: 120_000 },
   },
   {
-    name: 'a member that somebody stops, gives an older disk and starts again joins again and loses no write',
+    name: 'a member that is manually restarted on an older copy of its data rejoins without losing writes',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'copyDisk', on: 'follower' } },
@@ -85,7 +85,7 @@ export const dataScenarios: readonly Scenario[] = [
     ends: { kind: 'healed', withinMs: 120_000 },
   },
   {
-    name: 'an etcd that ends by itself is not restarted on an older copy of its data: it joins again and loses no write',
+    name: 'an etcd that crashes after a data rollback rejoins as a new member without losing writes',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'copyDisk', on: 'follower' } },
@@ -94,13 +94,13 @@ export const dataScenarios: readonly Scenario[] = [
     ends: { kind: 'healed', withinMs: 120_000, withNewId: 'follower' },
   },
   {
-    name: 'a member whose store differs from the others joins again and the alarm goes',
+    name: 'a member with diverged data rejoins, and the CORRUPT alarm is cleared',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'diverge', on: 'follower' } }],
     ends: { kind: 'healed', withinMs: 240_000 },
   },
   {
-    name: 'a member whose store differs without an alarm is found when the others have been started again',
+    name: 'a member whose data diverges without an alarm is replaced after the other members restart',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'diverge', on: 'follower', silently: true } },
@@ -110,25 +110,25 @@ export const dataScenarios: readonly Scenario[] = [
     ends: { kind: 'healed', withinMs: 120_000, withNewId: 'follower' },
   },
   {
-    name: 'the data of another cluster is left alone',
+    name: 'a node with data from another cluster keeps the data and waits for an operator',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'foreignData', on: 'follower' } }],
     ends: { kind: 'waits', on: 'follower', rule: 'foreignData' },
   },
   {
-    name: 'a host that was installed anew takes the place of its former member',
+    name: 'a reinstalled host replaces its previous member',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'reinstall', on: 'follower', forMs: 60_000 } }],
     ends: { kind: 'healed', withinMs: 120_000, withNewId: 'follower' },
   },
   {
-    name: 'a new disk under the data dir is left alone until a person accepts it',
+    name: 'a new disk mounted on the data directory is not used until an operator accepts it',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'newDisk', on: 'follower' } }],
     ends: { kind: 'waits', on: 'follower', rule: 'newDisk' },
   },
   {
-    name: 'a new disk that a person has accepted is filled by a rejoin',
+    name: 'a member rejoins on a new disk after an operator accepts the disk',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'newDisk', on: 'follower' } },

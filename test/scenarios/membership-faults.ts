@@ -3,19 +3,19 @@ import type { Scenario } from './scenario.js';
 
 export const membershipScenarios: readonly Scenario[] = [
   {
-    name: 'a member that somebody removed joins again after a minute',
+    name: 'a manually removed follower rejoins after a minute',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'removeMember', on: 'follower' } }],
     ends: { kind: 'healed', withinMs: 180_000 },
   },
   {
-    name: 'a leader that somebody removed joins again after a minute',
+    name: 'a manually removed leader rejoins after a minute',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'removeMember', on: 'leader' } }],
     ends: { kind: 'healed', withinMs: 180_000 },
   },
   {
-    name: 'an agent that sleeps through a repair by hand does not repair again',
+    name: 'an agent that is suspended during a manual repair does not repeat the repair',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'wipe', on: 'follower', etcd: 'killed' } },
@@ -25,25 +25,25 @@ export const membershipScenarios: readonly Scenario[] = [
     ends: { kind: 'healed', withinMs: 240_000 },
   },
   {
-    name: 'a member that an operator wants replaced is replaced, once',
+    name: 'a follower is replaced once when an operator runs member replace',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'replaceMember', on: 'follower' } }],
     ends: { kind: 'healed', withinMs: 60_000, withNewId: 'follower' },
   },
   {
-    name: 'a leader that an operator wants replaced hands over and is replaced',
+    name: 'a leader transfers leadership and is replaced when an operator runs member replace',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'replaceMember', on: 'leader' } }],
     ends: { kind: 'healed', withinMs: 60_000, withNewId: 'leader' },
   },
   {
-    name: 'an entry for a host that never comes is removed after a quarter of an hour',
+    name: 'a member entry whose host never starts is removed after 15 minutes',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'addForNobody' } }],
     ends: { kind: 'healed', withinMs: 16 * 60_000 },
   },
   {
-    name: 'while healing is paused nobody repairs, and afterwards the node joins again',
+    name: 'a member wiped while healing is paused rejoins only after the pause expires',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'pause', on: 'follower', forMs: 60_000 } },

@@ -6,18 +6,18 @@ const healed = { kind: 'healed', withinMs: 180_000 } as const;
 /** Ways for a node to be unavailable during a restore and well after it. */
 const away: readonly { readonly how: string; readonly faults: (on: Target) => Scenario['faults'] }[] = [
   {
-    how: 'without power',
+    how: 'powered off',
     faults: (on) => [{ atMs: 0, fault: { kind: 'powerCut', on, forMs: 40_000 } }],
   },
   {
-    how: 'cut off',
+    how: 'partitioned',
     faults: (on) => [
       { atMs: 0, fault: { kind: 'silence', on } },
       { atMs: 40_000, fault: { kind: 'mendNetwork' } },
     ],
   },
   {
-    how: 'with a sleeping agent',
+    how: 'running a suspended agent',
     faults: (on) => [{ atMs: 0, fault: { kind: 'stopAgent', on, forMs: 40_000 } }],
   },
 ];
@@ -30,7 +30,7 @@ export const operationScenarios: readonly Scenario[] = [
     ends: healed,
   },
   {
-    name: 'a snapshot that was saved under an alarm is restored, and the alarm is gone with its member',
+    name: 'restoring a snapshot that was saved during a NOSPACE alarm leaves no active alarm',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'raiseNospace', on: 'follower' } },
@@ -39,7 +39,7 @@ export const operationScenarios: readonly Scenario[] = [
     ends: healed,
   },
   {
-    name: 'a snapshot is restored right after a member was wiped, and nobody repairs that while the operator is away',
+    name: 'a restore right after a wipe blocks the repair, even while the coordinator is down',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'wipe', on: 'follower', etcd: 'killed' } },
@@ -49,7 +49,7 @@ export const operationScenarios: readonly Scenario[] = [
     ends: healed,
   },
   {
-    name: 'a restore that began in the middle of a repair is the end of that repair',
+    name: 'a restore that starts during a repair supersedes the repair',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'wipe', on: 'follower', etcd: 'running' } },
@@ -59,7 +59,7 @@ export const operationScenarios: readonly Scenario[] = [
   },
   ...away.map(
     ({ how, faults }): Scenario => ({
-      name: `a node that is ${how} during a restore serves nothing afterwards, and rejoins once it is told`,
+      name: `a node that is ${how} during a restore serves no requests until restore --resume makes it rejoin`,
       nodes: 3,
       faults: [
         ...faults('follower'),
@@ -70,7 +70,7 @@ export const operationScenarios: readonly Scenario[] = [
     }),
   ),
   {
-    name: 'a majority that was left out goes on until it hears of the restore, and rejoins once it is told',
+    name: 'a majority excluded from a restore is fenced once it learns of it, and rejoins on restore --resume',
     nodes: 3,
     faults: [
       {
@@ -90,7 +90,7 @@ export const operationScenarios: readonly Scenario[] = [
     needsLearners: true,
   },
   {
-    name: 'two of three wiped: the cluster goes on from the survivor',
+    name: 'with two of three members wiped, the cluster is recovered from the survivor',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'wipe', on: 'follower', etcd: 'killed' } },
@@ -101,7 +101,7 @@ export const operationScenarios: readonly Scenario[] = [
     losesWrites: true,
   },
   {
-    name: 'a restore that is taken back leaves every write that was acknowledged before it',
+    name: 'undoing a restore recovers every write that was acknowledged before the restore',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'restore' } },
@@ -110,7 +110,7 @@ export const operationScenarios: readonly Scenario[] = [
     ends: healed,
   },
   {
-    name: 'a restore is taken back while one node is away, which then serves nothing and rejoins',
+    name: 'a node that is partitioned while a restore is undone serves no requests and then rejoins',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'restore' } },
@@ -122,7 +122,7 @@ export const operationScenarios: readonly Scenario[] = [
     ends: healed,
   },
   {
-    name: 'a restore is taken back before it has ended',
+    name: 'undoing an unfinished restore leaves a healthy cluster',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'restore' } },
@@ -133,7 +133,7 @@ export const operationScenarios: readonly Scenario[] = [
     ends: healed,
   },
   {
-    name: 'all hosts lose power in the middle of a restore, which goes on when they are back',
+    name: 'all hosts lose power during a restore, which resumes after they boot',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'restore' } },
@@ -142,7 +142,7 @@ export const operationScenarios: readonly Scenario[] = [
     ends: healed,
   },
   {
-    name: 'data of another cluster is not moved aside for a restore',
+    name: 'a restore does not quarantine data from another cluster',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'foreignData', on: 'follower' } },

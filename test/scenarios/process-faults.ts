@@ -3,49 +3,49 @@ import type { Scenario } from './scenario.js';
 
 export const processScenarios: readonly Scenario[] = [
   {
-    name: 'a killed follower is started again',
+    name: 'a killed follower is restarted',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'kill', on: 'follower' } }],
     ends: { kind: 'healed', withinMs: 20_000 },
   },
   {
-    name: 'a killed leader is started again',
+    name: 'a killed leader is restarted',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'kill', on: 'leader' } }],
     ends: { kind: 'healed', withinMs: 20_000 },
   },
   {
-    name: 'all etcds are killed at once and all come back',
+    name: 'all members are restarted after being killed at once',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'kill', on: 'all' } }],
     ends: { kind: 'healed', withinMs: 30_000 },
   },
   {
-    name: 'a hanging follower is restarted',
+    name: 'a hung follower is restarted',
     nodes: 3,
     faults: [{ atMs: 10_000, fault: { kind: 'hang', on: 'follower' } }],
     ends: { kind: 'healed', withinMs: 90_000 },
   },
   {
-    name: 'a hanging leader is restarted',
+    name: 'a hung leader is restarted',
     nodes: 3,
     faults: [{ atMs: 10_000, fault: { kind: 'hang', on: 'leader' } }],
     ends: { kind: 'healed', withinMs: 90_000 },
   },
   {
-    name: 'an etcd that was stopped by hand is started after a while',
+    name: 'a manually stopped etcd is restarted after a delay',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'stopByHand', on: 'follower' } }],
     ends: { kind: 'healed', withinMs: 120_000 },
   },
   {
-    name: 'a lost /etc/etcd is written again',
+    name: 'a deleted /etc/etcd is recreated',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'loseConf', on: 'follower' } }],
     ends: { kind: 'healed', withinMs: 120_000 },
   },
   {
-    name: 'a host without power for a minute comes back by itself',
+    name: 'a host that loses power for a minute recovers automatically',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'powerCut', on: 'leader', forMs: 60_000 } }],
     ends: { kind: 'healed', withinMs: 120_000 },
@@ -57,7 +57,7 @@ export const processScenarios: readonly Scenario[] = [
     ends: { kind: 'waits', on: 'follower', rule: 'wrongAddress' },
   },
   {
-    name: 'a host that has its address again starts etcd',
+    name: 'a host that regains its address starts etcd',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'loseAddress', on: 'follower', forMs: 10_000 } },
@@ -66,13 +66,13 @@ export const processScenarios: readonly Scenario[] = [
     ends: { kind: 'healed', withinMs: 30_000 },
   },
   {
-    name: 'a power cut of all hosts heals without a person',
+    name: 'the cluster recovers automatically after all hosts lose power',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'powerCut', on: 'all', forMs: 30_000 } }],
     ends: { kind: 'healed', withinMs: 120_000 },
   },
   {
-    name: 'an alarm for space is reported and nobody is replaced for it',
+    name: 'a NOSPACE alarm is reported, and no member is replaced',
     nodes: 3,
     faults: [{ atMs: 0, fault: { kind: 'raiseNospace', on: 'follower' } }],
     ends: { kind: 'waits', on: 'follower', rule: 'noSpace' },

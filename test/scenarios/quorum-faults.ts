@@ -3,7 +3,7 @@ import type { Scenario } from './scenario.js';
 
 export const quorumScenarios: readonly Scenario[] = [
   {
-    name: 'two of three wiped: no agent changes anything',
+    name: 'with two of three members wiped, no agent changes anything',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'wipe', on: 'follower', etcd: 'killed' } },
@@ -13,7 +13,7 @@ export const quorumScenarios: readonly Scenario[] = [
     losesWrites: true,
   },
   {
-    name: 'one of three wiped and one silent: nothing is removed, and all is healed when the silent one is back',
+    name: 'with one of three members wiped and one partitioned, the repair waits until the partition heals',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'silence', on: 'secondFollower' } },
@@ -23,7 +23,7 @@ export const quorumScenarios: readonly Scenario[] = [
     ends: { kind: 'healed', withinMs: 180_000 },
   },
   {
-    name: 'one of five wiped and one silent: healed at the latest when the silent one is back',
+    name: 'with one of five members wiped and one partitioned, the cluster recovers once the partition heals',
     nodes: 5,
     faults: [
       { atMs: 0, fault: { kind: 'silence', on: 'secondFollower' } },
@@ -33,7 +33,7 @@ export const quorumScenarios: readonly Scenario[] = [
     ends: { kind: 'healed', withinMs: 180_000 },
   },
   {
-    name: 'a silent host is not removed and is back by itself',
+    name: 'a partitioned leader is not removed, and recovers when the partition heals',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'silence', on: 'leader' } },
@@ -42,7 +42,7 @@ export const quorumScenarios: readonly Scenario[] = [
     ends: { kind: 'healed', withinMs: 120_000 },
   },
   {
-    name: 'a host that hears and is not heard is not repaired, and is well when the network is',
+    name: 'a follower whose outbound packets are dropped is not replaced, and recovers when the partition heals',
     nodes: 3,
     faults: [
       {
@@ -54,7 +54,7 @@ export const quorumScenarios: readonly Scenario[] = [
     ends: { kind: 'healed', withinMs: 120_000 },
   },
   {
-    name: 'all hosts lose power and one comes back with an older disk: nothing is lost',
+    name: 'no write is lost when all hosts lose power and one boots from a rolled-back disk',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'copyDisk', on: 'follower' } },
@@ -65,7 +65,7 @@ export const quorumScenarios: readonly Scenario[] = [
     ends: { kind: 'healed', withinMs: 240_000 },
   },
   {
-    name: 'the last writes are on a disk that comes back older and on a host that comes back last: nothing is lost',
+    name: 'no write is lost when a disk is rolled back and the only up-to-date host boots last',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'copyDisk', on: 'follower' } },
@@ -79,7 +79,7 @@ export const quorumScenarios: readonly Scenario[] = [
     ends: { kind: 'healed', withinMs: 240_000 },
   },
   {
-    name: 'the last writes are on a host without power and on an etcd that ends with an older copy in the place of its data: nothing is lost',
+    name: 'no write is lost when etcd crashes on rolled-back data while the only up-to-date host is down',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'silence', on: 'secondFollower' } },
@@ -91,7 +91,7 @@ export const quorumScenarios: readonly Scenario[] = [
     ends: { kind: 'healed', withinMs: 240_000 },
   },
   {
-    name: 'the last writes are on a disk that comes back older and on a host that comes back soon after one that was away: nothing is lost',
+    name: 'no write is lost when a disk is rolled back and the up-to-date host boots soon after a stale one',
     nodes: 3,
     faults: [
       // From here on, the quorum consists of the leader and the follower, and only they know each other's log
@@ -106,7 +106,7 @@ export const quorumScenarios: readonly Scenario[] = [
     ends: { kind: 'healed', withinMs: 240_000 },
   },
   {
-    name: 'the last writes are on a disk that comes back older and, late, on a host that comes back after one that was away: nothing is lost',
+    name: 'no write is lost when a disk is rolled back and both peers boot late, the stale one first',
     nodes: 3,
     faults: [
       { atMs: 0, fault: { kind: 'silence', on: 'secondFollower' } },

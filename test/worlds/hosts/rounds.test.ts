@@ -28,5 +28,5 @@ test('each round affects one host or two different ones, so five members keep qu
 
 test('some round partitions one host while the data of another is wiped', () => {
   const texts = seeds.flatMap((seed) => drawRounds(seed, 20, hosts).map(({ text }) => text));
-  expect(texts.filter((text) => /cut off; .*wiped/.test(text)).length).toBeGreaterThan(0);
+  expect(texts.filter((text) => /partitioned; .*wiped/.test(text)).length).toBeGreaterThan(0);
 });

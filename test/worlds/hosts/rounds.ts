@@ -7,31 +7,31 @@ import { SimChance } from '../simulated/chance.js';
 /** The host keeps its member after these faults. */
 const keepingMember = [
   'etcd is killed',
-  'etcd is told to end',
-  'somebody stops etcd',
-  'somebody runs systemctl kill on etcd',
-  '/etc/etcd is lost',
+  'etcd receives SIGTERM',
+  'etcd is stopped with systemctl',
+  'etcd is killed with systemctl',
+  '/etc/etcd is deleted',
   'the agent is killed',
-  'the agent is replaced',
-  'the power fails',
-  'it is rebooted',
-  'it is cut off',
-  'it hears and is not heard',
+  'the agent is restarted',
+  'the host loses power',
+  'the host is rebooted',
+  'the host is partitioned',
+  'outbound packets to peers are dropped',
 ] as const;
 /** The host's member is replaced after these faults. */
 const replacing = [
   'the data is wiped',
-  'the log is corrupted',
-  'the power fails in mid-repair',
-  'an older disk comes back',
-  'it is reinstalled',
+  'the WAL is corrupted',
+  'the host loses power during a repair',
+  'the disk is rolled back',
+  'the host is reinstalled',
 ] as const;
 /** These faults run alone, because all partitions are healed together and operator commands need reachable hosts. */
 const alone: readonly RoundFaultKind[] = [
-  'it is cut off',
-  'it hears and is not heard',
-  'an older disk comes back',
-  'it is reinstalled',
+  'the host is partitioned',
+  'outbound packets to peers are dropped',
+  'the disk is rolled back',
+  'the host is reinstalled',
 ];
 /** These faults can be combined with a partition. A repair must then wait until the partitioned host is back. */
 const withPartition: readonly RoundFaultKind[] = ['the data is wiped', 'etcd is killed'];
@@ -64,7 +64,7 @@ export function drawRounds<Name>(seed: string, count: number, hosts: readonly Na
     const kind = deck.pop()!;
     const [on, other] = chance.shuffled(hosts) as [Name, Name];
     const combinable = alone.includes(kind)
-      ? kind === 'it is cut off'
+      ? kind === 'the host is partitioned'
         ? withPartition
         : []
       : roundFaultKinds.filter((each) => !alone.includes(each));

@@ -28,43 +28,43 @@ type Injectors = { readonly [K in RoundFaultKind]: (host: Host, world: HostsWorl
 
 const injectors: Injectors = {
   'etcd is killed': (host) => signalEtcd(host, 'KILL'),
-  'etcd is told to end': (host) => signalEtcd(host, 'TERM'),
-  'somebody stops etcd': async (host) => {
+  'etcd receives SIGTERM': (host) => signalEtcd(host, 'TERM'),
+  'etcd is stopped with systemctl': async (host) => {
     await host.must('systemctl', 'stop', 'etcd');
   },
-  'somebody runs systemctl kill on etcd': async (host) => {
+  'etcd is killed with systemctl': async (host) => {
     await host.must('systemctl', 'kill', '--signal=KILL', 'etcd');
   },
-  '/etc/etcd is lost': async (host) => {
+  '/etc/etcd is deleted': async (host) => {
     await host.must('rm', '-rf', '/etc/etcd');
     await signalEtcd(host, 'KILL');
   },
   'the agent is killed': (host) => killAgent(host, offMs),
-  'the agent is replaced': async (host) => {
+  'the agent is restarted': async (host) => {
     await host.must('systemctl', 'restart', 'etcd-agent');
   },
-  'the power fails': (host) => powerCut(host, offMs),
-  'it is rebooted': (host) => reboot(host),
-  'it is cut off': async (host, world) => {
+  'the host loses power': (host) => powerCut(host, offMs),
+  'the host is rebooted': (host) => reboot(host),
+  'the host is partitioned': async (host, world) => {
     await isolateHost(host, world);
     await sleep(cutMs);
     await healPartitions();
   },
-  'it hears and is not heard': async (host, { hosts }) => {
+  'outbound packets to peers are dropped': async (host, { hosts }) => {
     const others = hosts.filter((each) => each !== host).map(({ name }) => name);
     await partitionNetwork([host.name], others, { oneWay: true });
     await sleep(cutMs);
     await healPartitions();
   },
   'the data is wiped': (host) => wipe(host, 'killed'),
-  'the log is corrupted': (host) => corruptWal(host),
-  'the power fails in mid-repair': async (host) => {
+  'the WAL is corrupted': (host) => corruptWal(host),
+  'the host loses power during a repair': async (host) => {
     await wipe(host, 'killed');
     await waitForRepairStage(host, midRepair, repairMsMax);
     await powerCut(host, offMs);
   },
-  'an older disk comes back': async (host, world) => rollBack(host, await copyDisk(host, world)),
-  'it is reinstalled': (host, world) => reinstall(host, world, 0),
+  'the disk is rolled back': async (host, world) => rollBack(host, await copyDisk(host, world)),
+  'the host is reinstalled': (host, world) => reinstall(host, world, 0),
 };
 
 /** Injects the round's faults concurrently, waits for recovery and checks that no write is lost. */

@@ -32,13 +32,13 @@ const midRepairMs = [3_500];
 
 const coveredElsewhere = [
   // `test/hosts/healing.test.ts` covers this in more detail.
-  'a power cut of all hosts heals without a person',
+  'the cluster recovers automatically after all hosts lose power',
   // Another scenario covers this with peers whose logs differ.
-  'all hosts lose power and one comes back with an older disk: nothing is lost',
+  'no write is lost when all hosts lose power and one boots from a rolled-back disk',
   // Another scenario covers this with returning hosts that are unaware of the last writes.
-  'the last writes are on a disk that comes back older and on a host that comes back last: nothing is lost',
+  'no write is lost when a disk is rolled back and the only up-to-date host boots last',
   // This depends on delays of minutes, which are shortened to seconds here.
-  'the last writes are on a disk that comes back older and, late, on a host that comes back after one that was away: nothing is lost',
+  'no write is lost when a disk is rolled back and both peers boot late, the stale one first',
 ];
 
 type Running = {

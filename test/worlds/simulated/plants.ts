@@ -114,7 +114,7 @@ export const scenarioPlants: Readonly<Record<string, ScenarioPlant>> = {
       ...observed,
       durations: { ...observed.durations, unasked: 400_000 },
     })),
-    scenario: 'and on a host that comes back last',
+    scenario: 'the only up-to-date host boots last',
     breaks: 'I4',
   },
 
@@ -124,7 +124,7 @@ export const scenarioPlants: Readonly<Record<string, ScenarioPlant>> = {
       ...observed,
       durations: { ...observed.durations, someUnasked: 400_000 },
     })),
-    scenario: 'and on a host that comes back soon after one that was away',
+    scenario: 'boots soon after a stale one',
     breaks: 'I4',
   },
 
@@ -134,21 +134,21 @@ export const scenarioPlants: Readonly<Record<string, ScenarioPlant>> = {
       ...observed,
       durations: { ...observed.durations, someUnasked: observed.durations.unasked ?? 0 },
     })),
-    scenario: 'older and, late, on a host',
+    scenario: 'both peers boot late',
     breaks: 'I4',
   },
 
   /** Ignores a newer cluster until this node receives its spec. */
   fenceIgnored: {
     plant: withRule('fence', () => () => none),
-    scenario: 'a majority that was left out',
+    scenario: 'a majority excluded from a restore',
     breaks: 'I10',
   },
 
   /** Ignores the hold of an operation. */
   holdIgnored: {
     plant: withRule('operation', () => () => none),
-    scenario: 'all hosts lose power in the middle of a restore',
+    scenario: 'all hosts lose power during a restore',
     breaks: 'I11',
   },
 
@@ -158,7 +158,7 @@ export const scenarioPlants: Readonly<Record<string, ScenarioPlant>> = {
       const outcome = startEtcd!(observed);
       return outcome.kind === 'step' ? outcome : operation!(observed);
     }),
-    scenario: 'all hosts lose power in the middle of a restore',
+    scenario: 'all hosts lose power during a restore',
     breaks: 'I11',
   },
 
@@ -170,7 +170,7 @@ export const scenarioPlants: Readonly<Record<string, ScenarioPlant>> = {
       const { clusterId, memberId } = me;
       return { ...observed, data: { ...data, wal: { kind: 'present', clusterId, memberId } } };
     }),
-    scenario: 'a majority that was left out',
+    scenario: 'a majority excluded from a restore',
     breaks: 'I10',
   },
 
@@ -182,7 +182,7 @@ export const scenarioPlants: Readonly<Record<string, ScenarioPlant>> = {
       if (!isOther || data.wal.kind !== 'present') return observed;
       return { ...observed, me: { ...me, former: [...me.former, data.wal.clusterId] } };
     }),
-    scenario: 'data of another cluster is not moved aside',
+    scenario: 'does not quarantine data from another cluster',
     // Either the operation moves the data, or the fenced agent does so first.
     breaks: ['I6', 'I12'],
   },
