@@ -8,7 +8,7 @@ test.each(etcdVersions)(
   'the gRPC reader returns the same results as the etcd3 client for etcd %s',
   async (version) => {
     const dir = workspace('reader');
-    const tlsFiles = await bareTlsFiles(`${dir}/papers`);
+    const tlsFiles = await bareTlsFiles(`${dir}/tls`);
     const etcd = await BareEtcd.create('zürich', dir, version, tlsFiles);
     etcd.start([{ name: etcd.name, peerURLs: [etcd.peerURL] }], 'new');
     const { admin } = etcd;

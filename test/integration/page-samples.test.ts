@@ -25,11 +25,11 @@ async function open(options: BrowserContextOptions = {}) {
     return () => void listeners.delete(listener);
   };
   const server = await startUiServer({ port: 0, assets: await readPageAssets(), source: { subscribe } });
-  const { page, forbiddenEvents: offences } = await openPage(browser, server.newLink(), options);
+  const { page, forbiddenEvents } = await openPage(browser, server.newLink(), options);
   onTestFinished(async () => {
     await page.context().close();
     await server.close();
-    expect(offences).toEqual([]);
+    expect(forbiddenEvents).toEqual([]);
   });
   await expect.poll(() => listeners.size, { timeout: 60_000 }).toBe(1);
   const show = async (name: Name, staleAfterMs = 3_600_000) => {

@@ -16,7 +16,7 @@ let partitions: Partitions;
 let world: HealingWorld;
 let ui: Running;
 let page: Page;
-let offences: readonly string[];
+let forbiddenEvents: readonly string[];
 
 /** Waits for an element, and reports the page's text if it does not appear. */
 async function shows(selector: string, hasText: string | RegExp = ''): Promise<void> {
@@ -43,7 +43,7 @@ describe.runIf(unavailable === undefined)('the page with a real cluster', () => 
     ui = world.cluster.startCoordinator(['ui'], { timeoutMs: 900_000 });
     const browser = await launchBrowser();
     const link = await waitFor('the link', () => /^(http\S+)\n/.exec(ui.stdout())?.[1], 60_000);
-    ({ page, forbiddenEvents: offences } = await openPage(browser, link));
+    ({ page, forbiddenEvents } = await openPage(browser, link));
     return async () => {
       ui.kill('SIGKILL');
       await browser.close();
@@ -51,7 +51,7 @@ describe.runIf(unavailable === undefined)('the page with a real cluster', () => 
     };
   });
 
-  afterEach(() => expect(offences, 'foreign requests, CSP violations and exceptions').toEqual([]));
+  afterEach(() => expect(forbiddenEvents, 'foreign requests, CSP violations and exceptions').toEqual([]));
 
   test('shows a healthy cluster with its leader, databases, certificates and history', async () => {
     await showsHealthy();

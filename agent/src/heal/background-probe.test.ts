@@ -15,11 +15,11 @@ function world() {
   const probe = new BackgroundProbe(systemClock, () => {
     woken += 1;
   });
-  return { admin, asked: probes, question: probe, woken: () => woken };
+  return { admin, probes, probe, woken: () => woken };
 }
 
 test('no background probe is sent if etcd responded to the previous poll', async () => {
-  const { admin, asked: probes, question: probe } = world();
+  const { admin, probes, probe } = world();
   expect(await probe.silence(admin)).toBeUndefined();
   probe.note('no answer');
   probe.note(undefined);
@@ -28,7 +28,7 @@ test('no background probe is sent if etcd responded to the previous poll', async
 });
 
 test('an unresponsive etcd delays polls only briefly, and its response wakes the healer', async () => {
-  const { admin, asked: probes, question: probe, woken } = world();
+  const { admin, probes, probe, woken } = world();
   probe.note('no answer');
   expect(await probe.silence(admin)).toBe('no answer');
   expect(await probe.silence(admin)).toBe('no answer');
@@ -43,7 +43,7 @@ test('an unresponsive etcd delays polls only briefly, and its response wakes the
 });
 
 test('a permission error counts as a response', async () => {
-  const { admin, asked: probes, question: probe } = world();
+  const { admin, probes, probe } = world();
   probe.note('no answer');
   const silence = probe.silence(admin);
   probes[0]!.fail('permissionDenied');

@@ -35,12 +35,12 @@ function fakeComparison(hashes: readonly string[], watchedMs = 100_000) {
   // The other members were started a minute ago.
   nowMs = watchedMs;
   const poll = (change = {}) => keys.observe(observed(change), observation as never, {} as never);
-  return { see: poll, asked: hashCalls };
+  return { poll, hashCalls };
 }
 const settled = () => new Promise((resolve) => setTimeout(resolve, 20));
 
 test('no other member is queried if the first pair has equal hashes', async () => {
-  const { see: poll, asked: hashCalls } = fakeComparison(['aaa']);
+  const { poll, hashCalls } = fakeComparison(['aaa']);
   poll();
   await settled();
   expect(poll()).toEqual({ kind: 'notAsked' });
@@ -48,14 +48,14 @@ test('no other member is queried if the first pair has equal hashes', async () =
 });
 
 test('an agent restart does not trigger a comparison of members that were already running', async () => {
-  const { see: poll, asked: hashCalls } = fakeComparison(['aaa'], 5_000);
+  const { poll, hashCalls } = fakeComparison(['aaa'], 5_000);
   poll();
   await settled();
   expect(hashCalls).toEqual([0, 0, 0]);
 });
 
 test('a mismatch in the pair triggers two full comparisons, which identify the divergent member', async () => {
-  const { see: poll } = fakeComparison(['aab', 'aab', 'aab']);
+  const { poll } = fakeComparison(['aab', 'aab', 'aab']);
   poll();
   await vi.waitFor(() => expect(poll()).toEqual({ kind: 'differ', others: [id(2)], agreeing: 2 }), 60_000);
   // That member was replaced.
@@ -63,7 +63,7 @@ test('a mismatch in the pair triggers two full comparisons, which identify the d
 });
 
 test('a mismatch that disappears in the second comparison is not reported', async () => {
-  const { see: poll, asked: hashCalls } = fakeComparison(['aab', 'aab', 'aaa']);
+  const { poll, hashCalls } = fakeComparison(['aab', 'aab', 'aaa']);
   poll();
   await settled();
   expect(poll()).toEqual({ kind: 'notAsked' });

@@ -34,11 +34,11 @@ function world() {
   // Write the record as the agent does before starting etcd.
   writeFileSync(diskVerifiedPath, diskVerifiedText({ bootId, mark: undefined }));
   const marked = async () => (await readDiskVerified(linuxFiles, diskVerifiedPath))?.mark;
-  return { host, clearance: diskVerifiedPath, dataDir, wal, marked, serving: { pid: 1, dataDir, memberId } };
+  return { host, diskVerifiedPath, dataDir, wal, marked, serving: { pid: 1, dataDir, memberId } };
 }
 
 test('the disk verification record tracks the WAL of a serving etcd and is not recreated once deleted', async () => {
-  const { host, clearance: diskVerifiedPath, wal, marked, serving } = world();
+  const { host, diskVerifiedPath, wal, marked, serving } = world();
   const log = new WalTracker(host);
   await log.follow(serving);
   expect(await marked()).toMatchObject({ member: memberId, offset: 0 });
@@ -85,7 +85,7 @@ test('a full disk preserves the existing WAL mark and does not fail the poll', a
 });
 
 test('a WAL truncated under a running etcd is detected and does not update the WAL mark', async () => {
-  const { host, clearance: diskVerifiedPath, wal, serving } = world();
+  const { host, diskVerifiedPath, wal, serving } = world();
   const log = new WalTracker(host);
   appendFileSync(wal, ' and what was acknowledged');
   await log.follow(serving);
@@ -103,7 +103,7 @@ test('a WAL truncated under a running etcd is detected and does not update the W
 });
 
 test('a WAL corrupted under a running etcd does not update the WAL mark, even after an agent restart', async () => {
-  const { host, clearance: diskVerifiedPath, wal, serving } = world();
+  const { host, diskVerifiedPath, wal, serving } = world();
   appendFileSync(wal, ' and what was acknowledged');
   const log = new WalTracker(host);
   await log.follow(serving);
@@ -121,7 +121,7 @@ test('a WAL corrupted under a running etcd does not update the WAL mark, even af
 });
 
 test('an etcd that truncates its WAL on restart is flagged as having lost entries until it is approved', async () => {
-  const { host, clearance: diskVerifiedPath, wal, serving } = world();
+  const { host, diskVerifiedPath, wal, serving } = world();
   const log = new WalTracker(host);
   appendFileSync(wal, ' and what was acknowledged');
   await log.follow(serving);
@@ -162,7 +162,7 @@ test('a WAL mark from before a reboot is ignored, because a power failure discar
 });
 
 test('a new agent detects a truncated WAL even if the disk verification record was deleted', async () => {
-  const { host, clearance: diskVerifiedPath, wal, serving } = world();
+  const { host, diskVerifiedPath, wal, serving } = world();
   const log = new WalTracker(host);
   appendFileSync(wal, ' and what was acknowledged');
   await log.follow(serving);

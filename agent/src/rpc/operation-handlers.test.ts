@@ -27,7 +27,7 @@ function slowAgent() {
 }
 
 it('concurrent operation.place calls for the same operation run once and share the result', async () => {
-  const { place, release, looks: specReads } = slowAgent();
+  const { place, release, specReads } = slowAgent();
   const asked = [place('one'), place('one')];
   const ended = Promise.allSettled(asked);
   release();

@@ -71,11 +71,11 @@ function world({ answers = [], holders = [], observations = [withMember], sleeps
     log: { warn() {} },
   } as unknown as AgentHost;
   const run = (dryRun = false) => removeMember({ id: id(1), dryRun, by: 'ann' }, host, healer);
-  return { run, told: eventLines, evidences, seen: () => ({ sent, nowMs }) };
+  return { run, eventLines, evidences, seen: () => ({ sent, nowMs }) };
 }
 
 it('removes the member and records an event', async () => {
-  const { run, told: eventLines, seen } = world({});
+  const { run, eventLines, seen } = world({});
   expect(await run()).toMatchObject({ removed: true, guards: [{ guard: 'quorum', ok: true }] });
   expect(eventLines).toEqual([`operator removeMember: member ${id(1)} removed by ann`]);
   expect(seen()).toEqual({ sent: 1, nowMs: 0 });
@@ -93,7 +93,7 @@ it.each([
   [false, 'not removed'],
   [true, 'would not be removed'],
 ])('records a quorum guard refusal with the voter counts (dry run: %s)', async (dryRun, what) => {
-  const { run, told: eventLines, evidences } = world({ observations: [cluster([0, 1, 2], [0])] });
+  const { run, eventLines, evidences } = world({ observations: [cluster([0, 1, 2], [0])] });
   await run(dryRun);
   const reason = '1 of 3 voters healthy without this member, 2 needed';
   expect(eventLines).toEqual([
@@ -109,7 +109,7 @@ it('retries while etcd reports an unhealthy cluster', async () => {
 });
 
 it("stops retrying after 8 s and reports etcd's error", async () => {
-  const { run, told: eventLines, seen } = world({ answers: Array.from({ length: 100 }, () => unsettled) });
+  const { run, eventLines, seen } = world({ answers: Array.from({ length: 100 }, () => unsettled) });
   const { removed, guards } = await run();
   expect([removed, guards.at(-1)]).toEqual([
     false,
@@ -143,11 +143,10 @@ it('waits for a briefly held lock and for a temporarily unreadable member list',
 });
 
 it('reports success if the member is already gone before a retry', async () => {
-  const {
-    run,
-    told: eventLines,
-    seen,
-  } = world({ answers: [unsettled], observations: [withMember, withMember, withMember, withoutMember] });
+  const { run, eventLines, seen } = world({
+    answers: [unsettled],
+    observations: [withMember, withMember, withMember, withoutMember],
+  });
   expect(await run()).toMatchObject({ removed: true });
   expect([seen().sent, eventLines.length]).toEqual([1, 1]);
 });

@@ -36,8 +36,8 @@ function startTestNotifier(change: Partial<NotifierOptions> = {}) {
   });
   const settle = () => new Promise((resolve) => setImmediate(resolve));
   return {
-    tell: notifier,
-    said: messages,
+    notifier,
+    messages,
     logged,
     state,
     async seconds(count: number) {
@@ -53,7 +53,7 @@ function startTestNotifier(change: Partial<NotifierOptions> = {}) {
 }
 
 test('READY is sent immediately and with every ping, three times per watchdog interval', async () => {
-  const { said: messages, pings, seconds } = startTestNotifier();
+  const { messages, pings, seconds } = startTestNotifier();
   await seconds(100);
   expect(messages[0]).toEqual([0, { READY: '1', WATCHDOG: '1', STATUS: 'healthy' }]);
   expect(messages.every(([, message]) => message.READY === '1')).toBe(true);
@@ -62,7 +62,7 @@ test('READY is sent immediately and with every ping, three times per watchdog in
 });
 
 test('a status change is sent promptly, and frequent changes are throttled', async () => {
-  const { said: messages, state, seconds } = startTestNotifier();
+  const { messages, state, seconds } = startTestNotifier();
   await seconds(10);
   state.status = 'repairing';
   await seconds(1);
@@ -76,7 +76,7 @@ test('a status change is sent promptly, and frequent changes are throttled', asy
 });
 
 test('a stalled loop stops the watchdog pings and is reported in the status and the log', async () => {
-  const { said: messages, logged, state, pings, seconds } = startTestNotifier();
+  const { messages, logged, state, pings, seconds } = startTestNotifier();
   await seconds(5);
   state.heartbeatMs = () => 5_000;
   await seconds(600);
@@ -88,7 +88,7 @@ test('a stalled loop stops the watchdog pings and is reported in the status and 
 });
 
 test('a clock jump, such as after a machine is suspended, is not treated as a hang', async () => {
-  const { said: messages, logged, state, seconds } = startTestNotifier();
+  const { messages, logged, state, seconds } = startTestNotifier();
   await seconds(5);
   state.heartbeatMs = () => -3_600_000;
   await seconds(3);
@@ -100,7 +100,7 @@ test('a clock jump, such as after a machine is suspended, is not treated as a ha
 });
 
 test('pings continue while a loop is blocked on disk I/O, because a restart would not help', async () => {
-  const { said: messages, state, pings, seconds } = startTestNotifier();
+  const { messages, state, pings, seconds } = startTestNotifier();
   state.heartbeatMs = () => 0;
   state.disk = 'libuv-worker';
   await seconds(600);
@@ -109,7 +109,7 @@ test('pings continue while a loop is blocked on disk I/O, because a restart woul
 });
 
 test('STOPPING is the last message sent', async () => {
-  const { said: messages, tell: notifier, seconds } = startTestNotifier();
+  const { messages, notifier, seconds } = startTestNotifier();
   await seconds(3);
   await notifier.stop();
   await seconds(100);

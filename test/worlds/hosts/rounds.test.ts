@@ -12,17 +12,15 @@ test('the same seed gives the same rounds, and a shorter run is a prefix of a lo
 
 test('twenty rounds include every kind of fault', () => {
   for (const seed of seeds) {
-    const kinds = drawRounds(seed, 20, hosts).flatMap(({ faults: strikes }) =>
-      strikes.map(({ kind }) => kind),
-    );
+    const kinds = drawRounds(seed, 20, hosts).flatMap(({ faults }) => faults.map(({ kind }) => kind));
     expect(roundFaultKinds.filter((kind) => !kinds.includes(kind))).toEqual([]);
   }
 });
 
 test('each round affects one host or two different ones, so five members keep quorum', () => {
   const rounds = seeds.flatMap((seed) => drawRounds(seed, 20, hosts));
-  const sizes = rounds.map(({ faults: strikes }) => new Set(strikes.map(({ on }) => on)).size);
-  expect(rounds.map(({ faults: strikes }) => strikes.length)).toEqual(sizes);
+  const sizes = rounds.map(({ faults }) => new Set(faults.map(({ on }) => on)).size);
+  expect(rounds.map(({ faults }) => faults.length)).toEqual(sizes);
   expect([...new Set(sizes)].sort()).toEqual([1, 2]);
 });
 

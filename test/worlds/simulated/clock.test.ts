@@ -12,7 +12,7 @@ it('fires events by time, then by creation order, and drains microtasks between 
     await clock.forProcess(awake).sleep(ms);
     note(`${name} wakes`);
     for (let at = 0; at < 50; at++) await Promise.resolve();
-    note(`${name} goes on`);
+    note(`${name} resumes`);
   };
   const sleepers = [sleeper('a', 20), sleeper('b', 10), sleeper('c', 10)];
   clock.at(10, () => note('event'));
@@ -23,12 +23,12 @@ it('fires events by time, then by creation order, and drains microtasks between 
   await Promise.all(sleepers);
   expect(seen).toEqual([
     '10 b wakes',
-    '10 b goes on',
+    '10 b resumes',
     '10 c wakes',
-    '10 c goes on',
+    '10 c resumes',
     '10 event',
     '20 a wakes',
-    '20 a goes on',
+    '20 a resumes',
   ]);
 });
 

@@ -78,7 +78,7 @@ describe('a repair completes despite a fault at any step', () => {
 
   it('a planted bug that needs an interrupted repair is detected', async () => {
     const [found] = await failuresOf(repairs[0]!, 1, entryForgotten);
-    expect(found).toMatch(/^agent struck after .*\n.*not healed within/);
+    expect(found).toMatch(/^agent killed after .*\n.*not healed within/);
   });
 });
 
@@ -108,5 +108,5 @@ function describeFailure(
   log: string,
 ) {
   const end = log.trimEnd().split('\n').slice(-logLinesMax).join('\n');
-  return `${victim} struck ${moment} act ${act} (${what}):\n${breaches.map((each) => JSON.stringify(each)).join('\n')}\n${end}`;
+  return `${victim} killed ${moment} act ${act} (${what}):\n${breaches.map((each) => JSON.stringify(each)).join('\n')}\n${end}`;
 }

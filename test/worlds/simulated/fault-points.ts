@@ -80,7 +80,7 @@ export class ActionRecorder {
 
   #hit({ cluster, node }: Watched, { victim, moment }: FaultPoint): void {
     const host = cluster.host(node);
-    cluster.log.add('strike', `${victim} of ${node}`);
+    cluster.log.add('inject', `${victim} of ${node}`);
     host.crashOutcome = moment === 'half' ? 'torn' : 'undone';
     if (victim === 'agent') host.killAgent(agentAwayMs);
     else if (victim === 'host') host.powerCut(hostAwayMs);

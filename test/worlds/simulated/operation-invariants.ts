@@ -136,7 +136,7 @@ export class OperationInvariants {
     const { cluster } = this;
     const { clusterId } = cluster.coordinator.record;
     const own = cluster.host(node).spec()?.generation ?? 0;
-    const tells = cluster.nodes.some((peer) => {
+    const isReported = cluster.nodes.some((peer) => {
       const spec = cluster.host(peer).spec();
       if (spec?.cluster.clusterId !== clusterId) return false;
       if (peer === node) return spec.hold === undefined;
@@ -146,7 +146,7 @@ export class OperationInvariants {
         cluster.network.reachBothWays(node, peer)
       );
     });
-    return tells ? process : undefined;
+    return isReported ? process : undefined;
   }
 
   #agentOf(node: string): SimProcess | undefined {

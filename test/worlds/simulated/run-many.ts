@@ -53,9 +53,9 @@ function startWorker(): Worker {
 
 /** The worker is next to this file in compiled code, and in dist when running from source. */
 function workerFile(): string {
-  const beside = resolve(import.meta.dirname, 'seed-worker.js');
-  return existsSync(beside)
-    ? beside
+  const sibling = resolve(import.meta.dirname, 'seed-worker.js');
+  return existsSync(sibling)
+    ? sibling
     : resolve(import.meta.dirname, '../../dist/worlds/simulated/seed-worker.js');
 }
 

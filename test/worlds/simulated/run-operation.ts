@@ -83,7 +83,7 @@ export async function runOperation(
     )
       return;
     isInjected = true;
-    cluster.log.add('strike', `coordinator at ${what}`);
+    cluster.log.add('inject', `coordinator at ${what}`);
     coordinator.kill(awayMs);
   };
   watch.begin(cluster, targetNode);

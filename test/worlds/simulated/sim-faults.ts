@@ -215,8 +215,8 @@ export class SimFaults {
         const host = this.#host(node);
         const spec = this.cluster.specs.get(node)!;
         const former = host.disk.member(this.cluster.dataDir)?.memberId ?? spec.memberId;
-        const told = { ...spec, generation: spec.generation + 1, replaces: former };
-        this.#inBackground(host.reinstall(told, forMs));
+        const replacement = { ...spec, generation: spec.generation + 1, replaces: former };
+        this.#inBackground(host.reinstall(replacement, forMs));
       }),
     loseConf: ({ on }) =>
       this.#each(on, (node) => {

@@ -59,7 +59,7 @@ function world() {
       unit.diskVerifiedFile,
       diskVerifiedText({ bootId: id, mark: await readWalMark(linuxFiles, unit, '8e9e05c52164694d') }),
     );
-  return { unit, at, wal, write, clear: markDiskVerified };
+  return { unit, at, wal, write, markDiskVerified };
 }
 
 /**
@@ -100,7 +100,7 @@ test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
   [
     'an older copy has replaced the data directory',
     'unmet',
-    async ({ at, unit, write, clear: markDiskVerified }) => {
+    async ({ at, unit, write, markDiskVerified }) => {
       cpSync(unit.dataDir, at('copy'), { recursive: true });
       write(segments[1]!, 'acknowledged');
       await markDiskVerified();
@@ -111,7 +111,7 @@ test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
   [
     'an older WAL was copied into the same directory',
     'unmet',
-    async ({ at, wal, write, clear: markDiskVerified }) => {
+    async ({ at, wal, write, markDiskVerified }) => {
       cpSync(wal(), at('copy'), { recursive: true });
       write(segments[1]!, 'acknowledged');
       await markDiskVerified();
@@ -130,7 +130,7 @@ test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
   [
     'a bit is flipped in the middle of the WAL',
     'unmet',
-    async ({ wal, write, clear: markDiskVerified }) => {
+    async ({ wal, write, markDiskVerified }) => {
       write(segments[1]!, 'acknowledged'.repeat(1_000));
       await markDiskVerified();
       const bytes = readFileSync(wal(segments[1]!));
@@ -157,7 +157,7 @@ test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
   [
     'the WAL is empty and there is a first-start permit',
     'met',
-    async ({ unit, clear: markDiskVerified }) => {
+    async ({ unit, markDiskVerified }) => {
       rmSync(join(unit.dataDir, 'member'), { recursive: true });
       mkdirSync(join(unit.dataDir, 'member', 'wal'), { recursive: true });
       await markDiskVerified();
@@ -166,14 +166,14 @@ test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
   ],
 ])('if %s, the start condition is %s', async (_what, expected, change) => {
   const fixture = world();
-  await fixture.clear();
+  await fixture.markDiskVerified();
   await change(fixture);
   expect((await startCondition(linuxFiles, fixture.unit, async () => bootId)).kind).toBe(expected);
   expect(conditionBySystemd(fixture.unit)).toBe(expected);
 });
 
 test('a manually created disk-verified file lets systemd start etcd on the existing WAL', async () => {
-  const { unit, wal, clear: markDiskVerified } = world();
+  const { unit, wal, markDiskVerified } = world();
   await markDiskVerified();
   rmSync(wal(segments[1]!));
   writeFileSync(unit.diskVerifiedFile, '');
@@ -187,7 +187,7 @@ describe.runIf(process.platform === 'linux')('after a stop, without the agent', 
     variables: Record<string, string> = {},
   ) {
     const fixture = world();
-    await fixture.clear();
+    await fixture.markDiskVerified();
     cpSync(fixture.wal(), fixture.at('older'), { recursive: true });
     fixture.write(segments[1]!, 'acknowledged');
     const open = openSync(fixture.wal(segments[1]!), 'r');
