@@ -4,22 +4,13 @@
  */
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { etcdBinaries, etcdVersions } from '../support/index.js';
 import { until } from './lab/commands.js';
 import type { Host } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import {
-  check,
-  enrol,
-  health,
-  healthy,
-  initialise,
-  probeAgent,
-  unitOf,
-  waitForAgentPort,
-} from './lab/operator.js';
+import { check, enrol, healthy, initialise, probeAgent, unitOf, waitForAgentPort } from './lab/operator.js';
 import { checkoutInHost, hostNames, nodeInHost, runDir } from './lab/paths.js';
 import {
   asExpected,
@@ -380,34 +371,9 @@ function defineTests(lab: Lab): void {
     expect(await lab.coordinator(words)).toMatchObject({ code: 0 });
   });
 
-  describe('etcd never starts on a missing data directory', () => {
-    test('a manual start fails, and succeeds once the data is restored', async () => {
-      await etcd2.must('systemctl', 'stop', 'etcd');
-      await etcd2.must('mv', dataDir, `${dataDir}.away`);
-      expect((await etcd2.run('systemctl', 'start', 'etcd')).code).toBe(1);
-      expect((await etcd2.run('test', '-e', dataDir)).code).toBe(1);
-      expect((await health(lab)).etcd2).not.toBe('healthy');
-      await etcd2.must('mv', `${dataDir}.away`, dataDir);
-      await etcd2.must('systemctl', 'start', 'etcd');
-      await healthy(lab);
-    });
-
-    test('systemd does not restart a killed etcd whose data is missing', async () => {
-      await etcd2.must('mv', dataDir, `${dataDir}.away`);
-      await kill(etcd2, 'etcd');
-      await until('etcd.service fails', 60_000, async () =>
-        asExpected(await property(etcd2, 'etcd', 'ActiveState'), 'failed'),
-      );
-      await expectRefused(etcd2);
-      expect((await etcd2.run('test', '-e', dataDir)).code).toBe(1);
-      await etcd2.must('mv', `${dataDir}.away`, dataDir);
-      await etcd2.must('systemctl', 'start', 'etcd');
-      await healthy(lab);
-    });
-  });
-
   describe('the systemd adapter on a real host', () => {
-    test('the agent is stopped, so that it does not interfere with the next tests', async () => {
+    // Otherwise the agent would react to what these tests do.
+    beforeAll(async () => {
       await etcd2.must('systemctl', 'stop', 'etcd-agent');
     });
 

@@ -5,4 +5,4 @@
 import { rotatingEtcd } from '../support/index.js';
 import { defineDataTests } from '../worlds/loopback/data-tests.js';
 
-defineDataTests(rotatingEtcd('3.3.25'), { swapped: true });
+defineDataTests(rotatingEtcd('3.3.25', '3.7.5', '3.6.18'), { swapped: true });

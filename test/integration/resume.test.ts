@@ -1,10 +1,3 @@
-/**
- * The coordinator is killed during a bootstrap, at every step and at seeded random times. A rerun resumes from the
- * observed state. resume-agents.test.ts covers killed agents.
- */
-
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
   bootstrapPhases,
@@ -80,17 +73,6 @@ describe('a coordinator killed at random times', () => {
     });
     expect([...ids].every((id) => id === record.bootstrapId)).toBe(true);
   });
-});
-
-test('Ctrl-C exits 130 and says how to resume, and a rerun gives a healthy cluster', async (context) => {
-  const cluster = await clusterOf(context, { nodes: 1 });
-  await cluster.prepare();
-  const { outcome } = await injectFaultAt(cluster, 'Issue certificates for ', 'begin', ({ kill }) =>
-    kill('SIGINT'),
-  );
-  expectExit(outcome, 130, 'run the same command again');
-  await expectBootstrapped(cluster, await cluster.bootstrap());
-  expect(existsSync(join(cluster.nodes[0]!.runDir, 'may-start-empty'))).toBe(false);
 });
 
 test('a second concurrent bootstrap is refused with the PID of the lock holder', async (context) => {

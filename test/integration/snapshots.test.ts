@@ -27,15 +27,14 @@ interface Saving {
   readonly dir: string;
 }
 
-/** The etcd versions whose snapshots earlier cases have saved. */
-const older: string[] = [];
+/** Holds one snapshot of each version, for the tests of the next version. */
 const keptIn = workspace('snapshots');
 
 describe.each([
-  { version: '3.3.25', nodes: 1 },
-  { version: '3.4.23', nodes: 1 },
-  { version: defaultEtcdVersion, nodes: 3 },
-] as const)('with etcd $version on $nodes nodes', ({ version, nodes }) => {
+  { version: '3.3.25', previous: undefined, nodes: 1 },
+  { version: '3.4.23', previous: '3.3.25', nodes: 1 },
+  { version: defaultEtcdVersion, previous: '3.4.23', nodes: 3 },
+] as const)('with etcd $version on $nodes nodes', ({ version, previous, nodes }) => {
   let saving: Saving;
   let file: string;
 
@@ -134,13 +133,13 @@ describe.each([
     expect(outcome.stderr).toMatch(/it has no checksum/);
   });
 
-  test("verify accepts an older version's snapshot and reports that it is from another cluster", async () => {
-    for (const theirs of older.slice(-1)) {
-      const verified = await json(['snapshot', 'verify', join(keptIn, `${theirs}.db`)]);
+  test.runIf(previous !== undefined)(
+    "verify accepts an older version's snapshot and reports that it is from another cluster",
+    async () => {
+      const verified = await json(['snapshot', 'verify', join(keptIn, `${previous}.db`)]);
       expect(verified).toMatchObject({ ofThisCluster: false });
-    }
-    older.push(version);
-  });
+    },
+  );
 
   test('save and verify work with authentication enabled', async () => {
     const { cluster } = saving;

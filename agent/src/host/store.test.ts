@@ -41,7 +41,7 @@ describe('the state directory', () => {
   it('is accepted after a power failure during the first write', async () => {
     await prepare();
     writeFileSync(join(stateDir(), '.join-token.12.0123456789ab.etcd-agent-tmp'), '');
-    await prepare();
+    await expect(prepare()).resolves.toBeUndefined();
   });
 
   it.each(['hello.c', '.bashrc', 'keys.txt'])(

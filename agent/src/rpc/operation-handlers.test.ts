@@ -23,7 +23,7 @@ function slowAgent() {
     reconciler: {},
   } as unknown as CallContext;
   const place = (operation: string) => operationHandlers['operation.place']({ operation }, context);
-  return { place, release, looks: () => specReads };
+  return { place, release, specReads: () => specReads };
 }
 
 it('concurrent operation.place calls for the same operation run once and share the result', async () => {

@@ -19,7 +19,6 @@ import {
   waitFor,
 } from '../../support/index.js';
 import { eventLines, newestEvent, repairsOf } from './agent-record.js';
-import { expectDivergedMemberRepaired } from './data-tests.js';
 import { changeMembers, etcdctl, raiseAlarm, withEtcdAdmin } from './etcd-access.js';
 import { divergeStore, hang, loseConf, powerOff, wipe } from './faults.js';
 import { HealingWorld, type Round, type RoundOptions } from './healing-world.js';
@@ -124,15 +123,6 @@ export function defineProcessTests(version: EtcdVersion): void {
     expect(await world.admin(other!).alarms()).toEqual([{ memberId: id, type: 'NOSPACE' }]);
     await etcdctl(world.cluster, other!, ['alarm', 'disarm']);
   });
-
-  // This test takes minutes on 3.3.25, which heal-data covers.
-  if (version !== '3.3.25') {
-    test('a member with a diverged store rejoins, and the CORRUPT alarm is cleared', async () => {
-      const [diverged, other] = world.nodes as [TestNode, TestNode, TestNode];
-      await world.makeLeader(other);
-      await expectDivergedMemberRepaired(world, 'follower', [diverged, other]);
-    });
-  }
 
   test('if authentication denies the agents access, a wiped member rejoins only after they get a role', async () => {
     const [node, other] = world.nodes as [TestNode, TestNode, TestNode];

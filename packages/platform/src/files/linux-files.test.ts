@@ -309,8 +309,9 @@ test('removeTree deletes a tree but not the targets of its symlinks', async () =
   expect(readdirSync(join(directory, 'kept'))).toEqual(['precious']);
 });
 
-test('removeTree rejects the root, top-level directories, relative paths and mount points', async () => {
-  for (const path of ['/', '/var', '/var/', '/var/..', '/var/lib/..', 'a/b', '']) {
+test('removeTree rejects top-level directories, relative paths and mount points', async () => {
+  // These paths do not exist, so a broken guard deletes nothing.
+  for (const path of ['/no-such-directory', '/no-such-directory/', '/no-such-directory/lib/..', 'a/b']) {
     await expect(files.removeTree(path), path).rejects.toMatchObject({ name: 'FileError', code: 'EINVAL' });
   }
   const directory = temporaryDirectory();

@@ -65,8 +65,7 @@ describe('a bootstrap plan for any situation', () => {
       fc.property(anySituation, (situation) => {
         const plan = planBootstrap(situation);
         expect(planBootstrap(structuredClone(situation))).toEqual(plan);
-        // JSON drops undefined values, such as the `node` of a cluster-wide refusal.
-        expect(JSON.parse(JSON.stringify(plan))).toEqual(JSON.parse(JSON.stringify(structuredClone(plan))));
+        expect(JSON.parse(JSON.stringify(plan))).toEqual(plan);
       }),
       { numRuns: 300 },
     );
