@@ -26,7 +26,7 @@ import { warn } from './progress.mjs';
 import { addCfssl, addFaketime, checkProgram, hasCfssl, hasFaketime } from './test-tools.mjs';
 
 /** By name. */
-export const everyEtcd = [...Object.keys(testedSuites), ...Object.keys(testedReleases)];
+const everyEtcd = [...Object.keys(testedSuites), ...Object.keys(testedReleases)];
 
 /**
  * Makes this checkout ready to run, or with `forTests` to be tested.

@@ -12,7 +12,7 @@ import type { Topology } from '../../store/topology/read.js';
 const probesMax = 3;
 
 export interface HostFindings {
-  readonly unbindable: readonly string[];
+  readonly unbindable: readonly { readonly node: string; readonly problem: string }[];
   readonly unreachable: readonly string[];
   /** The results of each node's probes of the new peer addresses. */
   readonly sources: readonly Pick<NodeReport, 'nodeAddress' | 'probes'>[];
@@ -53,7 +53,9 @@ export async function checkHosts(
       probes: await probe(peer, nonce, targets),
     }));
     return {
-      unbindable: checks.flatMap(({ name, problems }) => problems.map((problem) => `${name}: ${problem}`)),
+      unbindable: checks.flatMap(({ name, problems }) =>
+        problems.map((problem) => ({ node: name, problem })),
+      ),
       unreachable: sources.flatMap(({ nodeAddress: { name }, probes }) =>
         probes.flatMap(({ target: { node, endpoint }, outcome }) =>
           outcome.kind === 'failed' && checks.some((each) => each.name === node && each.awaitsProbe)

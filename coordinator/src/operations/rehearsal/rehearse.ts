@@ -83,7 +83,10 @@ export async function rehearse(
       topology,
       securing,
     );
-    refuse('etcd could not listen on its addresses', unbindable, refusals.cannotListen());
+    if (unbindable[0] !== undefined) {
+      const problems = unbindable.map(({ node, problem }) => `${node}: ${problem}`);
+      refuse('etcd could not listen on its addresses', problems, refusals.cannotListen(unbindable[0]));
+    }
     refuse('a new peer address is unreachable', unreachable, refusals.peerUnreachable());
     if (!isUnmanaged) await refuseUncertifiedSources(stateDir, topology, sources, lookups, securing);
     if (!replacesData) refuseOverQuota(databases, topology);

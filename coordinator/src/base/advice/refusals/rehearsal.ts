@@ -8,8 +8,8 @@ export const rehearsalRefusals = {
   disjointSuites: () => ({
     next: `${edit('list both the old and the new suites')}; afterward, remove the old suites and apply the file again`,
   }),
-  cannotListen: () => ({
-    next: edit('use addresses that are assigned to the host and ports that are not in use'),
+  cannotListen: ({ node }: { readonly node: string }) => ({
+    next: `on ${node}: free the port or assign the address (see ss -ltnp and ip address); or ${edit('use another address or port')}`,
   }),
   peerUnreachable: () => ({
     next: `open the port in the firewalls between the hosts; or ${edit('correct the address')}`,
