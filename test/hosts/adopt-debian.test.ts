@@ -43,6 +43,13 @@ function adoptDebian(lab: Lab): void {
     });
   }
 
+  /** While Patroni is paused, it leaves PostgreSQL and the leader key alone. */
+  async function restartPatroni(): Promise<void> {
+    const script = `chown -R postgres: /etc/patroni; patronictl -c $0 pause --wait; systemctl restart db
+      until patronictl -c $0 resume --wait; do sleep 1; done`;
+    await database.must('sh', '-ec', script, patroniFile);
+  }
+
   afterEach(async ({ task }) => {
     if (leadership === undefined || task.result?.state !== 'pass') return;
     await lockRenewed();
@@ -94,11 +101,14 @@ function adoptDebian(lab: Lab): void {
       patroniFile,
       readFileSync(database.path(patroniFile), 'utf8').replace(httpSettings, stdout),
     );
-    // Patroni reads its TLS settings only at startup. While it is paused, it leaves PostgreSQL and the leader key alone.
-    const restart = `chown -R postgres: /etc/patroni; patronictl -c $0 pause --wait; systemctl restart db
-      until patronictl -c $0 resume --wait; do sleep 1; done`;
-    await database.must('sh', '-ec', restart, patroniFile);
+    // Patroni reads its TLS settings only at startup.
+    await restartPatroni();
     await adoption.harden('etcd.plaintext.advertise');
+    // It caches the member list, and keeps the idle http connection over which it fetched the new one.
+    await restartPatroni();
+    await lockRenewed();
+    const log = await database.must('journalctl', '--unit=db', '--no-pager');
+    expect(log.match(/(?<=Selected new etcd server )\w+/g)?.at(-1)).toBe('https');
   });
 
   test('the http port is closed once the last application has moved', async () => {
