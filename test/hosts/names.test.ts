@@ -149,7 +149,10 @@ function defineTests(lab: Lab): void {
 
     for (const host of lab.hosts) setHostRecords(host, records);
     await until('no agent is waiting', 60_000, async () => {
-      const waiting = (await healStatus(lab)).flatMap((each) => each.waiting);
+      // After a repair, etcd 3.5.16 has a permanent notice about its member list.
+      const waiting = (await healStatus(lab))
+        .flatMap((each) => each.waiting)
+        .filter(({ rule }) => rule !== 'memberRows');
       return waiting.length === 0 ? { value: true } : { notYet: JSON.stringify(waiting) };
     });
     expect(await waitForHealthyCluster(lab)).toEqual(ids);
