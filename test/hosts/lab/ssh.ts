@@ -72,7 +72,7 @@ export const resumeCopies = (host: Host) => host.must('rm', '-f', hold);
 /** Kills the account's sshd processes. They appear to belong to root, so the UID is read from their status file. */
 export async function cutConnections(host: Host, account: string): Promise<void> {
   const script = `uid=$(id -u "$1")
-    for process in $(grep -l '^sshd$' /proc/[0-9]*/comm 2>/dev/null | cut -d / -f 3); do
+    for process in $(grep -lxE 'sshd(-session)?' /proc/[0-9]*/comm 2>/dev/null | cut -d / -f 3); do
       if grep -q "^Uid:[[:space:]]$uid[[:space:]]" "/proc/$process/status"; then kill -KILL "$process"; fi
     done`;
   await host.must('sh', '-c', script, 'sh', account);
