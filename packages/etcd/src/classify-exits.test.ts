@@ -54,7 +54,7 @@ describe('exit classification of real etcd logs', () => {
   );
 
   it.each(['3.5.16-zap', '3.5.30-zap'])(
-    'identifies each injected fault in the log of %s, which survives two of them',
+    'identifies each injected fault in the log of %s, except two that this etcd version survives',
     (name) => {
       const codes = codesOf(logOf(name));
       // Both runs were killed while serving: 3.5 truncates the WAL at the bad length, and starts with half a database.

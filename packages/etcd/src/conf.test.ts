@@ -48,7 +48,7 @@ it("requiredConfVariables lists exactly the variables that every version's etcd.
   );
 });
 
-describe("the generated etcd.conf compared with the runbook's", () => {
+describe('the generated etcd.conf compared with a reference file from a manual setup runbook', () => {
   it.each(versions)('has exactly the documented differences for etcd %s', (text) => {
     const theirs = parseEnvFile(runbook).values;
     const ours = parseEnvFile(renderEtcdConf(etcd0, version(text))).values;

@@ -14,7 +14,7 @@ function idleMember(atCompacted: () => KeyHash) {
   };
 }
 
-describe('the hash at a latest revision that was compacted', () => {
+describe('the KV hash at the latest revision, if that revision was compacted', () => {
   it('is returned even if etcd rejects an explicit request for that revision', async () => {
     const admin = idleMember(() => {
       throw new EtcdError('compacted', 'https://a:2379', 'mvcc: required revision has been compacted');
@@ -41,7 +41,7 @@ it('the hash is for the requested revision despite a concurrent write', async ()
   expect((await hashAt(admin, '90')).revision).toBe('90');
 });
 
-describe('a large database', () => {
+describe('hashing a large database', () => {
   function member(preload: () => Promise<void>) {
     const calls: string[] = [];
     const admin = {
@@ -56,13 +56,13 @@ describe('a large database', () => {
     return { admin, calls };
   }
 
-  it('is preloaded, and then blocked by only one HashKV call', async () => {
+  it('preloads the file into the page cache and then makes a single HashKV call', async () => {
     const { admin, calls } = member(async () => {});
     await hashAt(admin, '90');
     expect(calls).toEqual(['preload', 'hashKV 90']);
   });
 
-  it('is not hashed if the preload times out', async () => {
+  it('fails without calling HashKV if preloading the file times out', async () => {
     const { admin, calls } = member(() => Promise.reject(new EtcdError('deadline', '', 'timed out')));
     await expect(hashAt(admin, '90')).rejects.toMatchObject({ kind: 'deadline' });
     expect(calls).toEqual([]);

@@ -55,7 +55,7 @@ test('a rejected password is reported as denied access and is not sent with ever
   expect(etcd.logins).toBe(1);
 });
 
-test('a timeout replaces the token if there is quorum, and keeps it otherwise', async () => {
+test('after a request times out, the session gets a new auth token, or keeps the old one if the cluster has no leader', async () => {
   const { etcd, session, read } = cluster();
   const client = session();
   const timeOut = async () => {
@@ -70,7 +70,7 @@ test('a timeout replaces the token if there is quorum, and keeps it otherwise', 
   expect(await client.call(read)).toBe('token2');
 });
 
-test('a login survives storage, but serializing it does not reveal the password', () => {
+test('a user name and password round-trip through their file format, but their JSON form omits the password', () => {
   const text = 'user:0123456789abcdef\n';
   expect(loginText(parseLogin(text)!)).toBe(text);
   expect(JSON.stringify(parseLogin(text))).toBe('{"name":"user"}');

@@ -42,7 +42,7 @@ it.each(disks)('etcd $name: the member list is reconstructed from the data direc
   expect(Object.fromEntries(roles)).toEqual(disk.members);
 });
 
-it('the database alone gives wrong roles and stale members after a repair or restore', () => {
+it('without the raft log, the backend database lists wrong roles or stale members in some repaired or restored clusters', () => {
   const wrong = disks.filter(({ rows, members }) => rows.some(({ id, role }) => members[id] !== role));
   expect(wrong.map(({ name }) => name)).toEqual([
     '3.3.25, restored from a snapshot',

@@ -80,7 +80,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       expect((await keys.count(everything, revision)).count).toBe(binaryKeys.length);
     });
 
-    it('have their lease reported, either in the page or by the lease listing', async () => {
+    it('have their lease reported, either in the range response or by listing the leases', async () => {
       const raw = await openEtcd3({ endpoint: keys.endpoint, ...certificates.client, deadlineMs });
       const { ID } = await raw.leaseClient.leaseGrant({ TTL: 600 });
       await raw.kv.put({ key: Buffer.from('leased'), value: Buffer.alloc(0), lease: ID });

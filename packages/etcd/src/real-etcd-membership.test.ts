@@ -142,7 +142,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       await expect.poll(move, { timeout: 60_000 }).toBe(true);
     });
 
-    it.runIf(!learners)('without learner support gets no voter when a learner is requested', async () => {
+    it.runIf(!learners)('rejects a learner if the version does not support learners, instead of adding a voter', async () => {
       await expectKind(admin(0).memberAdd([unusedPeerUrl], 'learner'), 'other', /does not support learners/);
       expect(await admin(0).memberList({ linearizable: true })).toHaveLength(3);
     });

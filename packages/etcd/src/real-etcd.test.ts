@@ -237,7 +237,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
 );
 
 describe('real etcd with an invalid environment', () => {
-  it('logs the warning that these tests check for if a variable is unknown', async () => {
+  it('logs a recognizable warning for an unknown ETCD_ variable', async () => {
     for (const text of presentVersions('3.3.25', '3.4.23', '3.5.30', '3.7.5')) {
       const process = new EtcdProcess(etcdBinary(text), { ETCD_NONSENSE: 'x', ETCD_DATA_DIR: '/dev/null/x' });
       try {
@@ -248,7 +248,7 @@ describe('real etcd with an invalid environment', () => {
     }
   });
 
-  it('exits from 3.4 on if an option is both a flag and a variable, as the version table says', async () => {
+  it('exits in 3.4 and later if an option is set both as a flag and as a variable', async () => {
     for (const text of presentVersions('3.4.23', '3.5.30', '3.6.18', '3.7.5')) {
       expect(featuresOf(parseEtcdVersion(text)!).flagAndVariable).toBe('exits');
       const process = new EtcdProcess(etcdBinary(text), { ETCD_NAME: 'a' }, ['--name', 'b']);
@@ -261,7 +261,7 @@ describe('real etcd with an invalid environment', () => {
     }
   });
 
-  it('accepts experimental variables and v2 API flags as the version table says', async () => {
+  it('accepts experimental variables and v2 API flags only in the versions listed as supporting them', async () => {
     for (const text of presentVersions('3.4.23', '3.5.30', '3.6.18', '3.7.5')) {
       const { experimentalPrefix, v2Api } = featuresOf(parseEtcdVersion(text)!);
       const variable = { ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK: 'true', ETCD_DATA_DIR: '/dev/null/x' };

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { expect, it } from 'vitest';
 import { checks } from './findings.js';
 
-it('docs/troubleshooting.md lists exactly the existing checks', () => {
+it('docs/troubleshooting.md lists every preflight check, and none that does not exist', () => {
   const text = readFileSync(resolve(import.meta.dirname, '../../../../docs/troubleshooting.md'), 'utf8');
   const table = text.slice(text.indexOf('## Findings'), text.indexOf('## Reporting'));
   const rows = table.split('\n').filter((line) => line.startsWith('| `'));

@@ -54,7 +54,7 @@ describe('an alarm', () => {
     expect(alarmTable(rows)).toBe(`ALARM    MEMBER            NAME\nNOSPACE  ${id}  n0`);
   });
 
-  it("is taken from the agents' waits if etcd is older than 3.4", () => {
+  it("is taken from the agents' reports if etcd is older than 3.4 and does not report alarms in its status", () => {
     const waiting = [{ rule: 'noSpace', reason: 'NOSPACE is active' }];
     const unnamed = [{ type: 'NOSPACE', memberId: null, node: null }];
     expect(alarmRows([endpoint([], '3.3.25')], waiting, members)).toEqual(unnamed);
@@ -82,7 +82,7 @@ describe('the cluster verdict', () => {
     expect(verdictOf({ certificateEnds: false, ...healthyCluster, alarms: [], missing: 1 })).toBe('degraded');
   });
 
-  it('reports lost quorum even with an alarm, and an unreachable or unbootstrapped cluster', () => {
+  it('is noQuorum without a quorum, even with an alarm; unreachable if no member responds; failed before bootstrap', () => {
     const counts = countVoters(
       3,
       members.map((member, index) => ({ ...member, health: index === 0 ? 'healthy' : 'unhealthy' })),

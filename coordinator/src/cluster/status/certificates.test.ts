@@ -26,7 +26,7 @@ it.each([
   [{ node: 'client', name: 'peer', isClient: true }, 'certs client peer'],
   [{ node: 'etcd0', name: 'former etcd CA' }, 'certs rotate-ca'],
   [{ node: 'etcd0', name: 'former etcd CA in use' }, 'restart --pending'],
-] as const)('%j is renewed by %s', (row, renewedBy) => {
+] as const)('for the certificate %j, the suggested renewal command is "%s"', (row, renewedBy) => {
   expect(certificateRows([{ ...row, notAfter: '2036-12-21T08:00:00.000Z' }], new Date())).toMatchObject([
     { renewedBy },
   ]);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { untakenNodes } from './etcd-view.js';
 
-test('health skips nodes only while an adoption has not yet taken them over', () => {
+test('during an adoption, the health command skips only the nodes that the agents do not manage yet', () => {
   const nodes = [{ name: 'n0' }, { name: 'n1' }, { name: 'n2' }];
   expect(untakenNodes(nodes, { adoption: { stage: 'taking', taken: ['n1'], endpoints: [] } })).toEqual([
     'n0',

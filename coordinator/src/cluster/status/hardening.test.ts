@@ -9,7 +9,7 @@ const cluster = { topology, nodeAddresses: nodeAddressesOf(topology) };
 const items = (facts: Partial<HardeningFacts>) =>
   hardeningItems({ cluster, adopted: undefined, certificates: [], caKeyFiles: [], ...facts });
 
-test('the advice for a CA key on a host deletes nothing, because other software may use the key', () => {
+test('if a CA key is found on a host, the advice is to rotate the CA, not to delete a file that other software may use', () => {
   const path = '/etc/kubernetes/cert/ca-key.pem';
   const [item] = items({ caKeyFiles: [{ node: 'etcd0', paths: [path] }] });
   expect(item).toMatchObject({ id: 'caKeyOnHost', what: expect.stringContaining(path) });
@@ -22,6 +22,6 @@ test.each([
   [{ isOnByDefault: true, hasKeys: false }, ['v2Api']],
   [{ isOnByDefault: false, hasKeys: true }, ['v2Keys', 'v2Api']],
   [{ isOnByDefault: false, hasKeys: null }, ['v2Keys', 'v2Api']],
-])('v2 usage %j is listed as %j', (v2, ids) => {
+])('an adopted cluster with the v2 API usage %j gets the hardening recommendations %j', (v2, ids) => {
   expect(items({ v2 }).map(({ id }) => id)).toEqual(ids);
 });

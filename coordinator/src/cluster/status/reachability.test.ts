@@ -30,7 +30,7 @@ function views(
 const down: Partial<Reachability> = { etcd: 'silent', etcdForMs: 12_345 };
 
 describe('a healthy cluster', () => {
-  it('is ok from every node, and no problem is reported', () => {
+  it('is shown as reachable from every node, and no problem is reported', () => {
     const rows = reachabilityRows(views({}));
     expect(reachabilityTable(names, rows).split('\n').slice(1)).toEqual([
       'n0    ok  ok  ok',
@@ -90,7 +90,7 @@ it('does not blame the network just after a member has failed or recovered', () 
 });
 
 describe('a host that is down', () => {
-  it("has an empty row, and is reported from its peers' observations", () => {
+  it('has an empty row in the reachability table, and its etcd and agent are reported as down according to all peers', () => {
     const gone: Partial<Reachability> = { ...down, agent: 'silent', agentForMs: 300_000 };
     const rows = reachabilityRows(views({ 'n0>n2': gone, 'n1>n2': gone }).slice(0, 2));
     expect(reachabilityTable(names, rows).split('\n').at(-1)).toBe('n2    -   -   -');

@@ -32,7 +32,7 @@ test.each<[string, Situation]>([
   ['the topology changed while the disk was full', { newest: 4, unchanged: 0, events: [['waiting', 3]] }],
   ['an attempt never finished', { unchanged: 0, events: [['decided', 3]] }],
   ['one agent is down and another fails', { unchanged: 9, isComplete: false, events: [['failed', 3]] }],
-])('snapshots are overdue if %s', (_, situation) => {
+])('scheduled snapshots are reported as overdue if %s', (_, situation) => {
   expect(judge(situation).overdue).toBe(true);
 });
 
@@ -52,11 +52,11 @@ test.each<[string, Situation]>([
       ],
     },
   ],
-])('snapshots are not overdue if %s', (_, situation) => {
+])('scheduled snapshots are not reported as overdue if %s', (_, situation) => {
   expect(judge(situation)).toMatchObject({ overdue: false, failures: [] });
 });
 
-test("an agent's latest failure is reported while it tries again", () => {
+test("an agent's latest snapshot failure is still reported while its next attempt is running", () => {
   const { failures } = judge({
     unchanged: 9,
     events: [

@@ -38,22 +38,22 @@ test.each([
   ['tls healthy healthy', false],
   ['tls down down', false],
   ['leaderless leaderless down', false],
-])('with members "%s", TLS explains a missing quorum: %s', (kinds, expected) => {
+])('if the three members are in the states "%s", the apparent quorum loss is attributed to TLS errors: %s', (kinds, expected) => {
   expect(diagnose(kinds).hidesQuorum).toBe(expected);
 });
 
-test('another server at the address of a node passed to --give-up does not block a recovery', () => {
+test('a TLS error blocks the recover command, unless it comes from a node that is abandoned with --give-up', () => {
   expect(() => refuseTlsFailure(members('leaderless tls down'))).toThrow('TLS');
   expect(() => refuseTlsFailure(members('leaderless tls down'), ['n1', 'n2'])).not.toThrow();
 });
 
-test('an expired peer certificate is a TLS failure', () => {
+test('if members have no leader and a peer certificate has expired, the diagnosis blames TLS and suggests certs renew', () => {
   expect(
     diagnose('leaderless leaderless down', { reported: [row('peer', 'leaf', '2020', '2029')] }),
   ).toMatchObject({ hidesQuorum: true, next: ['coordinator certs renew'] });
 });
 
-test('an expired company CA is replaced before the renewal', () => {
+test('if an operator-supplied CA has expired, the advice is to replace it with apply and then run certs renew', () => {
   const { next } = diagnose('tls', { known: [{ ...current, notAfter: '2029', isOwn: true }] });
   expect(next).toEqual([expect.stringContaining('apply -f'), 'coordinator certs renew']);
 });
@@ -69,11 +69,11 @@ test.each([
   ['only an older company root', true, 'tls', [row('etcd CA', 'other', '2010')]],
   ['our CA from before its renewal', false, 'healthy', [row('etcd CA', 'other', '2010')]],
   ['an expired CA', false, 'tls', [row('etcd CA', 'other', '2010', '2029')]],
-])('if the nodes have %s, the state is outdated: %s', (_, expected, kinds, reported) => {
+])("if the nodes have %s, the coordinator's state directory is reported as outdated: %s", (_, expected, kinds, reported) => {
   expect(diagnose(kinds, { reported }).stateOutdated).toBe(expected);
 });
 
-test('a previous CA that only the running etcd trusts needs no renewal', () => {
+test('an old CA that only the running etcd process still trusts is reported, but no command is suggested', () => {
   expect(diagnose('healthy', { reported: [current, row('former etcd CA in use', 'old')] })).toMatchObject({
     stale: [{ node: 'n0', ca: 'etcd CA', installed: false }],
     next: [],

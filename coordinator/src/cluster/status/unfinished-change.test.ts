@@ -11,7 +11,7 @@ async function killedUpgrade() {
   return state;
 }
 
-test('a killed change is reported across unrelated commands, but not while the lock is held', async () => {
+test('an upgrade whose process was killed is reported as unfinished after unrelated commands, but not while a command is running', async () => {
   const state = await killedUpgrade();
   await (await beginOperation(state, { action: 'snapshot save' })).finish('ok');
   await (await beginOperation(state, { action: 'upgrade' })).finish('refused');
@@ -19,7 +19,7 @@ test('a killed change is reported across unrelated commands, but not while the l
   expect(await state.whileLocked('test', () => unfinishedChange(state))).toBeUndefined();
 });
 
-test('a later change supersedes an unfinished one', async () => {
+test('an interrupted upgrade is no longer reported as unfinished after a successful restore', async () => {
   const state = await killedUpgrade();
   await (await beginOperation(state, { action: 'restore', resume: 'coordinator restore --resume' })).finish(
     'ok',
@@ -27,13 +27,13 @@ test('a later change supersedes an unfinished one', async () => {
   expect(await unfinishedChange(state)).toBeUndefined();
 });
 
-test('a rerun with nothing to do clears an unfinished change', async () => {
+test('an interrupted upgrade is no longer reported as unfinished after a rerun finds nothing to do', async () => {
   const state = await killedUpgrade();
   await settleInterrupted(state, 'upgrade');
   expect(await unfinishedChange(state)).toBeUndefined();
 });
 
-test('a migration is unfinished until its keys are compared, even after restore --resume', async () => {
+test('a migration whose keys have not been compared is reported as unfinished, with advice to rerun the migrate command', async () => {
   const { cluster, record } = await bootstrappedTestCluster();
   const source = {
     sourceClusterId: '1',
@@ -48,7 +48,7 @@ test('a migration is unfinished until its keys are compared, even after restore 
 test.each([
   { moving: [{ node: 'n0', clientURL: 'https://127.0.0.1:2379' }] },
   { rollout: [{ node: 'n0', settings: { heartbeatInterval: 100, electionTimeout: 1_000 } }] },
-])('a record with %j is an unfinished apply', async (fields) => {
+])('if the stored cluster record contains %j, the advice is to rerun the unfinished apply command', async (fields) => {
   const { cluster, record } = await bootstrappedTestCluster();
   await cluster.state.writeJson({ ...record, ...fields }, 'bootstrap.json');
   expect((await unfinishedChange(cluster.state))?.next).toContain(

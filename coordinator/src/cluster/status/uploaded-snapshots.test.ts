@@ -19,7 +19,7 @@ const agent = (
 const summary = (agents: AgentUploads[], more: Partial<UploadFacts> = {}) =>
   uploadedSnapshots(settings, { agents, unchangedMs: 100 * hourMs, isComplete: true, ...more })!;
 
-test('uploads are overdue after two periods, also if none has ever succeeded', () => {
+test('snapshot uploads are overdue if the newest is more than two intervals old, or if none has ever succeeded', () => {
   expect(summary([agent('a', { uploaded: 3 }), agent('b', { uploaded: 1.9 })])).toMatchObject({
     overdue: false,
     newest: { node: 'b' },
@@ -28,7 +28,7 @@ test('uploads are overdue after two periods, also if none has ever succeeded', (
   expect(summary([agent('a')]).overdue).toBe(true);
 });
 
-test('a configuration change or an unreachable agent excuses a missing upload, but not a lasting failure', () => {
+test('after a configuration change or with an unreachable agent, uploads are overdue only if they have failed for two intervals', () => {
   for (const excuse of [{ unchangedMs: hourMs }, { isComplete: false }]) {
     expect(summary([agent('a', { failing: 1 })], excuse)).toMatchObject({
       overdue: false,
@@ -38,6 +38,6 @@ test('a configuration change or an unreachable agent excuses a missing upload, b
   }
 });
 
-test("one agent's lasting failure is not hidden by another agent's uploads", () => {
+test('snapshot uploads are overdue if one agent has been failing for three intervals, even if another agent succeeds', () => {
   expect(summary([agent('a', { failing: 3 }), agent('b', { uploaded: 0 })]).overdue).toBe(true);
 });

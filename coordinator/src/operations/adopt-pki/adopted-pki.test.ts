@@ -73,7 +73,7 @@ async function adopt(hasKey: boolean) {
 
 const namesIn = (pem: string) => [...pki.readCertificate(pem).dns, ...pki.readCertificate(pem).ips];
 
-test('with the CA key, a renewed certificate is from the same CA and has all previous names', async () => {
+test("if the adopted cluster's CA key is available, a renewed server certificate has the same CA and all previous SANs", async () => {
   const { state, adopted, reissue } = await adopt(true);
   const { etcd, peer, etcdCa } = await reissue(adopted);
   expect([etcd === shared, etcdCa]).toEqual([false, previous.certificate]);
@@ -82,7 +82,7 @@ test('with the CA key, a renewed certificate is from the same CA and has all pre
   expect(namesIn(etcd)).toEqual(expect.arrayContaining(hosts));
 });
 
-test("a hardened certificate keeps the load balancer's names, but not those of other nodes", async () => {
+test("a server certificate that replaces an adopted shared one keeps the load balancer's SANs, but not those of other nodes", async () => {
   const { hardened, reissue } = await adopt(true);
   const { etcd, peer } = await reissue(hardened);
   expect(hosts.filter((host) => namesIn(etcd).includes(host))).toEqual([
@@ -93,7 +93,7 @@ test("a hardened certificate keeps the load balancer's names, but not those of o
   expect(namesIn(peer)).toEqual(['10.0.0.10']);
 });
 
-test('without the CA key, only hardening replaces the server certificate', async () => {
+test("without the adopted cluster's CA key, the server certificate is kept until the topology stops keeping adopted certificates", async () => {
   const { state, adopted, hardened, reissue, record } = await adopt(false);
   expect((await reissue(adopted)).etcd).toBe(shared);
   expect((await reissue(hardened)).etcd).not.toBe(shared);
@@ -106,7 +106,7 @@ test.each([
   [true, ['n0'], 'certs renew'],
   [false, [], 'apply -f FILE'],
 ])(
-  'a due server certificate is renewed only if the CA key is available: %s',
+  'an adopted server certificate that is about to expire is renewed only if its CA key is available (available: %s)',
   async (hasKey, members, command) => {
     const { adopted, record } = await adopt(hasKey);
     const later = new Date(now.getTime() + 23 * 3_600_000);
@@ -119,7 +119,7 @@ test.each([
   },
 );
 
-test('removing nodes never revokes an adopted certificate for clients, nor for peers while a node has it', async () => {
+test('a shared adopted certificate is revoked only after all its nodes are removed, and only for peer connections', async () => {
   const { state } = await adopt(true);
   await revokeRecorded(state, ({ node }) => node === 'n0');
   expect((await readLedger(state)).revoked).toEqual({ etcd: [], peer: [] });

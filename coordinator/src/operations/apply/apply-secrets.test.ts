@@ -18,12 +18,12 @@ function rehearse<C extends { settings: unknown }>(applied: AppliedSecret<C>, ch
   });
 }
 
-test('an unreadable file fails an apply that has nothing else to do', async () => {
+test('apply fails if the webhook or S3 secret file is unreadable and there is nothing else to change', async () => {
   await expect(rehearse(appliedWebhook, { uploaders: [] })).rejects.toBe(unreadable);
   await expect(rehearse(appliedUploads, { notifiers: [] })).rejects.toBe(unreadable);
 });
 
-test('an unreadable file of one secret does not block the rotation of the other', async () => {
+test('apply only warns about an unreadable webhook secret file if it is updating the S3 secret, and vice versa', async () => {
   const warned = { warnings: [expect.any(String)] };
   expect(await rehearse(appliedWebhook, { uploaders: ['n0'] })).toEqual(warned);
   expect(await rehearse(appliedUploads, { notifiers: ['n0'] })).toEqual(warned);

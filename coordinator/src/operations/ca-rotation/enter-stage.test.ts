@@ -31,7 +31,7 @@ async function drafted(stolen = false) {
 }
 
 it.each([0, 1, 2, 5, 9, 13])(
-  'after a power cut at write %i, the state has all of the new CAs or none',
+  'after a power cut at write %i of a CA rotation, the state directory has all of the new CAs or none',
   async (writes) => {
     const { state, draft } = await drafted();
     const read = (from: StateDir) =>
@@ -56,7 +56,7 @@ it('an abort restores the previous CA with its key', async () => {
   );
 });
 
-it('a stolen key is not kept, the keys stored with it are replaced, and an abort is refused', async () => {
+it('rotating a compromised CA discards its key, replaces the operator and coordinator keys, and cannot be aborted', async () => {
   const { state, draft } = await drafted(true);
   for (const file of ['admin/etcd-client-key.pem', 'link/coordinator-key.pem'])
     expect(await draft.state.text(file)).not.toBe(await state.text(file));
@@ -65,7 +65,7 @@ it('a stolen key is not kept, the keys stored with it are replaced, and an abort
   expect(() => planRotation({ ...rotate, action: 'abort' }, facts)).toThrow('compromised');
 });
 
-it('numbers successive CAs', () => {
+it('each new CA gets the next generation suffix (G2, G3) in its common name, within the 64-character limit', () => {
   const next = (CN: string) => nextSubject({ CN, names: [] }).CN;
   expect([next('a'), next('a G2'), next('a G9')]).toEqual(['a G2', 'a G3', 'a G10']);
   expect(next(`${'x'.repeat(61)} G9`)).toBe(`${'x'.repeat(60)} G10`);

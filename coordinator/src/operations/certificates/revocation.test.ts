@@ -61,7 +61,7 @@ async function recordedFor(...nodes: string[]): Promise<string> {
   return pem;
 }
 
-it('sends the union of all revoked serials to current and older agents', async () => {
+it('merges the revoked serial numbers known to the coordinator and the agents, and sends them to current and older agents', async () => {
   await addRevocations(state, { etcd: ['01'] });
   expect(await syncRevocations(state, [current({ etcd: ['02'], peer: [] }), older()])).toEqual([]);
   expect(sent).toEqual([
@@ -70,7 +70,7 @@ it('sends the union of all revoked serials to current and older agents', async (
   ]);
 });
 
-it('creates empty lists only for a member that is about to start without any', async () => {
+it('sends empty revocation lists only to a member that is about to start and has none', async () => {
   await syncRevocations(state, [current(null)]);
   await syncRevocations(state, [current({ etcd: [], peer: [] }), older()], ['n0', 'n1']);
   expect(sent).toEqual([]);
@@ -78,7 +78,7 @@ it('creates empty lists only for a member that is about to start without any', a
   expect(sent).toEqual([[], []]);
 });
 
-it('needs no CA key for a current agent', async () => {
+it('without a usable CA key, revocations still reach an up-to-date agent, and an older agent is reported as not updated', async () => {
   for (const file of ['etcd-root-ca-key.pem', 'peer-ca-key.pem'])
     await state.writeJson({ program: ['false'] }, 'ca', file);
   await addRevocations(state, { etcd: ['01'] });
@@ -88,10 +88,10 @@ it('needs no CA key for a current agent', async () => {
   expect(sent).toEqual([['01']]);
 });
 
-describe('an older agent', () => {
+describe('an older agent that needs revocation lists signed by the coordinator', () => {
   beforeEach(async () => void (await addRevocations(state, { etcd: ['01'] })));
 
-  it('that does not know the signer yet is reported, and later gets the list once', async () => {
+  it('is reported if it rejects a list from an unknown signer, and gets that list exactly once on later runs', async () => {
     const refusing = fakeLink(cluster.nodeAddresses[1]!, {
       'pki.revoked': () => Promise.reject(new Fault('refused', 'unknown signer')),
     });
@@ -101,14 +101,14 @@ describe('an older agent', () => {
     expect(sent).toEqual([['01']]);
   });
 
-  it('gets no list from an imported state', async () => {
+  it("is reported and gets no list if the coordinator's state directory was imported", async () => {
     await audit(state, { action: 'state import', outcome: 'ok' });
     expect(await syncRevocations(state, [older()], ['n1'])).toHaveLength(1);
     expect(sent).toEqual([]);
   });
 });
 
-it('completes an interrupted removal without revoking shared certificates', async () => {
+it('revokes the leftover certificates of a removed node, except those shared with another node or the operator', async () => {
   const own = await recordedFor('gone');
   await recordedFor('gone', 'n1');
   await recordCertificates(state, { node: 'gone' }, [
@@ -121,7 +121,7 @@ it('completes an interrupted removal without revoking shared certificates', asyn
   });
 });
 
-it('revokes only the previous keys of a reinstalled host', async () => {
+it('after a host is reinstalled, revokes its previous certificates but not its current one', async () => {
   const [previous, pem] = [await recordedFor('n0'), await recordedFor('n0'), await recordedFor('n1')];
   const certificates = { etcd: pem, peer: pem, etcdCa: pem, peerCa: pem };
   await revokePreviousHosts(state, [

@@ -5,7 +5,7 @@ import { whilePartlyAdopted } from './partly-adopted.js';
 
 const failed = (node: string, check: Check): Finding => ({ node, check, result: 'fail', message: '' });
 
-test('a member that is not adopted yet is not reported as foreign, but its other problems are', () => {
+test('during an adoption, a node that is not adopted yet gets a warning for its old etcd unit, but still fails for a clock problem', () => {
   const untaken = (['unit', 'data-dir', 'reach-agent', 'healing', 'clock'] as const).map((check) =>
     failed('n1', check),
   );

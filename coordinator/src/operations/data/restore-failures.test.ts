@@ -9,10 +9,10 @@ it.each([
   ['/app/usrs/', '/app/'],
   ['/ap/', '/'],
   ['app/', '/'],
-])('if the source has no keys under %s, a dry run with %s is suggested', (prefix, parent) => {
+])('if the restore source has no keys under %s, the error suggests a dry run with the broader prefix %s', (prefix, parent) => {
   expect(advice(prefix)).toContain(` data restore ${parent} --revision 7 --dry-run `);
 });
 
-it('the prefix that has just failed is not suggested again', () => {
+it('if the restore source has no keys under /, the error does not suggest another data restore command', () => {
   expect(advice('/')).not.toContain('data restore');
 });

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import type { Failure } from '../../base/failure.js';
 import { type ForeignOptions, resolveConnection } from './connection.js';
 
-it('prefers options to variables, and normalizes the endpoints', async () => {
+it('--endpoints overrides ETCDCTL_ENDPOINTS, and the endpoints are normalized and deduplicated', async () => {
   const env = { ETCDCTL_ENDPOINTS: 'http://other:1' };
   const { endpoints } = await resolveConnection(
     { endpoints: 'A:2379, https://[::1]:443/,http://a:2379' },
@@ -17,7 +17,7 @@ it.each([
   [{ ETCDCTL_USER: 'ann:hunter2:x' }, 'hunter2:x'],
   [{ ETCDCTL_USER: 'ann', ETCDCTL_PASSWORD: 'hunter2' }, 'hunter2'],
   [{ ETCDCTL_USER: 'ann' }, 'hunter2 typed'],
-])('reads the password for %j and keeps it out of logs', async (env, password) => {
+])('with the environment %j, the password is read but never appears in the serialized connection', async (env, password) => {
   const connection = await resolveConnection({ endpoints: 'a:1' }, env, async () => 'hunter2 typed');
   expect([connection.login?.name, connection.login?.password()]).toEqual(['ann', password]);
   expect(inspect(connection) + JSON.stringify(connection)).not.toContain('hunter2');
@@ -35,7 +35,7 @@ it.each<ForeignOptions>([
   { cert: import.meta.filename },
   { cacert: import.meta.filename },
   { cacert: '/nonexistent' },
-])('rejects %j without printing a password', async (options) => {
+])('the connection options %j are a usage error that reveals no password', async (options) => {
   const { parts } = (await resolveConnection({ endpoints: 'a:1', ...options }, {}, undefined).catch(
     (error) => error,
   )) as Failure;

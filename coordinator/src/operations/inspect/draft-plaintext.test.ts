@@ -17,7 +17,7 @@ function firstNode(facts: Facts) {
 it.each([
   ['3.4.23', 2389],
   ['3.5.16', 2379],
-])('an http cluster on etcd %s keeps its URLs and gets https on port %d', (version, port) => {
+])('the draft topology for an http cluster on etcd %s keeps its URLs and adds https on port %d', (version, port) => {
   const facts = factsOf({ ...layouts.debian, version });
   for (const each of [facts, { ...facts, hosts: [] }])
     expect(firstNode(each)).toMatchObject({
@@ -28,7 +28,7 @@ it.each([
     });
 });
 
-it('a localhost http port does not add an https listener to that socket', () => {
+it("if etcd serves http on localhost, the draft topology keeps that listener and serves https only on the node's address", () => {
   expect(firstNode(factsOf(layouts.runbook))).toMatchObject({
     listenClientURLs: ['https://10.0.0.1:2379'],
     plaintextURLs: ['http://127.0.0.1:2379'],

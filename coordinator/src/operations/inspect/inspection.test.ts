@@ -20,7 +20,7 @@ function written(facts: Facts) {
 
 const first = <T>(all: readonly T[], change: Partial<T>): T[] => [{ ...all[0]!, ...change }, ...all.slice(1)];
 
-describe('common layouts', () => {
+describe('inspecting common etcd installations', () => {
   it.each([
     [
       'runbook',
@@ -40,7 +40,7 @@ describe('common layouts', () => {
     ['debian', 'degraded', ['openAccess', 'plaintextPeer', 'plaintextClient', 'authenticationDisabled']],
     ['pigsty', 'ok', ['sharedCa', 'versionAuthBypass']],
     ['kubeadm', 'ok', ['sharedCa', 'authenticationDisabled']],
-  ] as const)('%s yields the expected findings, exit status and a valid topology', (name, exit, expected) => {
+  ] as const)('a %s installation yields the expected findings, exit status and a valid topology', (name, exit, expected) => {
     const facts = factsOf(layouts[name]);
     expect(ids(facts)).toEqual(expected);
     expect(planInspection(facts).exit).toBe(exit);
@@ -52,7 +52,7 @@ describe('common layouts', () => {
     ]);
   });
 
-  it('carries over timings, quota, options and certificate names, and lists the rest', () => {
+  it('the draft topology keeps timings, quota, options and certificate names, and lists the settings that it omits', () => {
     const runbook = written(factsOf(layouts.runbook));
     expect(runbook.etcd).toMatchObject({
       heartbeatInterval: 500,
@@ -75,12 +75,12 @@ describe('common layouts', () => {
     [{ ETCD_AUTO_COMPACTION_MODE: 'revision', ETCD_AUTO_COMPACTION_RETENTION: '9' }, ['revision', '9']],
     [{ ETCD_AUTO_COMPACTION_MODE: 'periodic', ETCD_AUTO_COMPACTION_RETENTION: '0' }, [undefined, undefined]],
     [{ ETCD_AUTO_COMPACTION_MODE: 'periodic' }, [undefined, undefined]],
-  ])('writes both compaction keys or neither: %j', (settings, expected) => {
+  ])('the draft topology has both the auto-compaction mode and retention, or neither, for %j', (settings, expected) => {
     const { etcd } = written(factsOf({ ...layouts.debian, settings }));
     expect([etcd.autoCompactionMode, etcd.autoCompactionRetention]).toEqual(expected);
   });
 
-  it('omits a WAL directory that lies inside the data directory', () => {
+  it('the draft topology omits a WAL directory that lies inside the data directory', () => {
     const { etcd, omitted } = written(
       factsOf({ ...layouts.debian, settings: { ETCD_WAL_DIR: '/var/lib/etcd/default/member/wal' } }),
     );
@@ -88,7 +88,7 @@ describe('common layouts', () => {
     expect(omitted).toContain('walDir');
   });
 
-  it('lists values that a topology rejects instead of writing them', () => {
+  it('values that are invalid in a topology are listed as omitted instead of being written to the draft', () => {
     const facts = factsOf({
       version: '3.5.16',
       dataDir: '/my data',
@@ -166,7 +166,7 @@ describe('problems in an otherwise healthy cluster', () => {
     ],
     ['versionUnsafe', factsOf({ ...layouts.kubeadm, version: '3.5.2' })],
     ['versionUnsupported', factsOf({ ...layouts.kubeadm, version: '3.2.15' })],
-  ])('reports only %s', (id, change) => {
+  ])('a cluster with the problem %s gets that finding and no other', (id, change) => {
     expect(ids({ ...baseline, ...change }).filter((each) => !ids(baseline).includes(each))).toEqual([id]);
   });
 

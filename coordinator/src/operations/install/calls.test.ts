@@ -132,13 +132,13 @@ it('a package with the wrong checksum is not installed, and its upload directory
 describe.each([
   ['dnf', 'install'],
   ['yum', 'localinstall'],
-])('installation with %s', (by, verb) => {
+])('installing the agent package with %s', (by, verb) => {
   const withoutRepos = `-q -y --disablerepo=* ${verb} FILE`;
   const withRepos = `-q -y ${verb} FILE`;
   // Each attempt prints more lines than the error message can show.
   const fails = (why: string) => `seq 1 30; echo ${why}; exit 1`;
 
-  it('succeeds without repositories if they are unreachable', () => {
+  it('succeeds with the repositories disabled, so unreachable ones do not matter', () => {
     const ran = installed(by, `case $* in *--disablerepo=*) exit 0 ;; esac; ${fails('no metadata')}`);
     expect(ran).toEqual({ status: 0, said: [], asked: [withoutRepos], cleared: true });
   });

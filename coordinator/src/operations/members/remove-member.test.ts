@@ -82,7 +82,7 @@ async function setUp(
 }
 
 describe('member removal', () => {
-  it('checks the guards, marks the node as unwanted on disk and on all agents, then removes it', async () => {
+  it('runs the safety checks, records the removal on disk and on the agents so the node cannot rejoin, then removes the member', async () => {
     const { run, log, id } = await setUp([passes, passes]);
     const outcome = await run();
     expect(outcome.kind).toBe('removed');
@@ -106,7 +106,7 @@ describe('member removal', () => {
 });
 
 describe('a refused removal changes nothing', () => {
-  it('if a guard fails: the plan has no steps', async () => {
+  it('if a safety check fails: the plan has no steps', async () => {
     const facts = { node: 'n2', memberId: repairedId, voter: 'n0', guards: [fails] };
     const outline = removeChange(silentContext(''), 'n2').outline(facts, {
       removal: await bootstrappedTestCluster(),
@@ -124,7 +124,7 @@ describe('a refused removal changes nothing', () => {
   });
 });
 
-it('if a guard fails only at the removal, the member remains and the node stays marked as unwanted', async () => {
+it('if a safety check fails only at the final step, the member remains but its node stays barred from rejoining', async () => {
   const { run, unwanted } = await setUp([passes, fails]);
   expect(await run()).toMatchObject({ kind: 'stillThere', facts: { guards: [fails] } });
   expect(await unwanted()).toEqual(['n2']);
@@ -171,7 +171,7 @@ it('a removal that etcd did not confirm is verified against the member list', as
   expect((await run()).kind).toBe('removed');
 });
 
-describe("if the node's own repair changes the member list during a removal", () => {
+describe("if the node's agent rejoins it under a new member ID during a removal", () => {
   it('a member that joined during the confirmation prompt is reported and not removed', async () => {
     const { run, log, unwanted } = await setUp([passes, passes], { polls: ['none', 'repaired'] });
     const outcome = await run();
@@ -188,7 +188,7 @@ describe("if the node's own repair changes the member list during a removal", ()
     expect(await unwanted()).toEqual([]);
   });
 
-  it('a member that joined before the node was notified is removed, subject to the guards', async () => {
+  it('a member that joined before its agent learned of the removal is removed if the safety checks pass', async () => {
     const { run, log } = await setUp([passes, passes], { polls: ['none', 'none', 'repaired'] });
     expect(await run()).toMatchObject({ kind: 'removed', facts: { memberId: repairedId, guards: [passes] } });
     expect(log.at(-1)).toBe(`n0 removes ${repairedId}`);
@@ -196,13 +196,13 @@ describe("if the node's own repair changes the member list during a removal", ()
     expect(await refused.run()).toMatchObject({ kind: 'stillThere', facts: { memberId: repairedId } });
   });
 
-  it('the outcome is unknown if the list cannot be read after the node is marked', async () => {
+  it('the outcome is unknown if the member list cannot be read after the node is barred from rejoining', async () => {
     const { run, unwanted } = await setUp([passes, passes], { polls: ['none', 'none', 'unread'] });
     expect([(await run()).kind, await unwanted()]).toEqual(['unknown', ['n2']]);
   });
 });
 
-it('a node that is no longer a member is only marked as unwanted', async () => {
+it('removing a node that is no longer an etcd member only bars it from rejoining', async () => {
   const { run, log, unwanted } = await setUp([passes, passes], { polls: ['none'] });
   expect(await run()).toMatchObject({ kind: 'removed', facts: { memberId: null } });
   expect(log.sort()).toEqual(['n0 hears of n2 (on disk: n2)', 'n1 hears of n2 (on disk: n2)']);

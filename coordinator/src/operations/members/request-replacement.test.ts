@@ -53,12 +53,12 @@ async function replace(answers: Parameters<typeof fakeLink>[1], unwanted: string
   return (await readAuditLog(cluster.state)).records;
 }
 
-it('marks a removed node as wanted before it requests the repair', async () => {
+it('replacing the member of a removed node first allows the node to rejoin, then requests the repair from its agent', async () => {
   const steps = [{ step: 'allow the removed node to rejoin' }, { step: 'request the repair' }];
   expect(await replace({})).toMatchObject([{ nodes: ['n2'], outcome: 'ok', steps }]);
 });
 
-it('fails if the node cannot be notified', async () => {
+it('replacing the member of a removed node fails if its agent cannot be told that it may rejoin', async () => {
   expect(await replace({ 'spec.apply': broken })).toMatchObject([
     { outcome: 'failed', why: expect.stringContaining('cannot notify n2') },
   ]);
@@ -72,7 +72,7 @@ it.each([
   ['ok', repair],
   ['failed', null],
 ])(
-  'a request that loses its connection succeeds only if the repair has started: %s',
+  'if the connection drops during a replacement request, it succeeds only if the agent has started the repair (outcome: %s)',
   async (outcome, repair) => {
     const records = await replace({
       'member.replace': ({ dryRun }) => (dryRun ? answer(false) : broken()),
@@ -82,7 +82,7 @@ it.each([
   },
 );
 
-it('keeps a healthy member whose installed etcd could not rejoin', async () => {
+it('refuses to replace a healthy member if the etcd binary installed on its host is too old to rejoin', async () => {
   const seen = {
     etcd: { kind: 'answering', healthy: true, version: '3.5.36' },
     pendingRestart: { etcd: '3.4.23' },

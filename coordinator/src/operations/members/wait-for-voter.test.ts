@@ -49,7 +49,7 @@ it('waits for an election and reports the wait', async () => {
   expect(notes[0]).toMatch(/no voter .* up to 10 s/);
 });
 
-it('ignores the member that is being changed', async () => {
+it('keeps waiting if the only healthy voter is the member that is being changed', async () => {
   expect((await waitWith([['n2'], ['n2', 'n0']])).looks).toBe(2);
 });
 

@@ -40,7 +40,7 @@ it.each([
   ['creation revision', { createRevision: '1' }],
   ['modification revision', { modRevision: '3' }],
   ['version', { version: '2' }],
-])('a different %s is found', async (_field, change) => {
+])('a key whose %s differs between source and target counts as a difference', async (_field, change) => {
   expect(await compare([stored('a'), stored('b')], [stored('a'), stored('b', change)])).toMatchObject({
     keys: 2,
     differences: 1,
@@ -65,11 +65,11 @@ it.each([
   ['a deleted key', '6', [first, second], 'writing'],
   ['an updated key with a lease', '6', [plain, first, { ...second, modRevision: '6' }], 'writing'],
   ['a new key with a lease', '6', [plain, first, second, stored('d', { lease: '7' })], 'writing'],
-])('only lease expiry is tolerated on the source: %s', async (_change, revision, keys, kind) => {
+])('the source cluster counts as still being written to unless its only changes are expired leases: %s', async (_change, revision, keys, kind) => {
   const reader = readerOf({ 5: [plain, first, second], [revision]: keys });
   expect(await changesBetween(reader, '5', revision)).toMatchObject({ kind });
 });
 
-it('changes that were compacted count as writes', async () => {
+it('the source cluster counts as still being written to if its recent revisions were compacted and cannot be checked', async () => {
   expect(await changesBetween(readerOf({ 6: [] }), '5', '6')).toMatchObject({ kind: 'writing' });
 });

@@ -26,7 +26,7 @@ it('keeps special characters in a path as text', () => {
   );
 });
 
-it("names the manual's section in every alert, for readers who cannot open the link", () => {
+it('every alert description names its section in alerts.md, for readers who cannot open the link', () => {
   const files = generatedFiles({ cluster: 'prod', nodes: [], authority: '' });
   const { rules } = parse(files.get('rules.yml')!).groups[0];
   expect(rules.length).toBeGreaterThan(0);

@@ -33,19 +33,19 @@ function rehearseOn(agents: readonly Record<string, unknown>[], etcd = '{}'): Pr
 
 const refusal = (where: string) => ({ parts: { exit: 'refused', where: [expect.stringContaining(where)] } });
 
-test('older agents proceed with a warning that names them', async () => {
+test('if agents are too old to test new etcd settings in advance, the change proceeds with a warning that names them', async () => {
   expect(await rehearseOn([current, { 'etcd.tryOptions': { problems: [] } }, {}])).toEqual([
     expect.stringMatching(/not tested in advance on n1, n2: .*too old .*roll them back/),
   ]);
 });
 
-test('an older agent still refuses an unknown option', async () => {
+test('a change is refused if an older agent, which can test only etcd options, reports an unknown option', async () => {
   await expect(rehearseOn([{ 'etcd.tryOptions': { problems: ['not defined'] } }])).rejects.toMatchObject(
     refusal('n0: not defined'),
   );
 });
 
-test('a database above 2 GiB needs an explicit quota', async () => {
+test('a settings change is refused if the database exceeds 2 GiB and the topology sets no larger quota', async () => {
   const agents = [{ ...current, 'rehearsal.checkHost': { ...host, databaseBytes: 2.3 * 1024 ** 3 } }];
   for (const etcd of ['{}', '{ quotaBackendBytes: 0 }'])
     await expect(rehearseOn(agents, etcd)).rejects.toMatchObject(refusal('n0: the database size'));

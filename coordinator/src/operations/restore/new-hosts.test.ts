@@ -6,7 +6,7 @@ import { bootstrappedTestCluster } from '../../testing/fake-agents.js';
 import { isOnNewHosts } from './record.js';
 import { type OperationContext, restoreCommand, runOperation } from './run-operation.js';
 
-test('a restore is on new hosts only if the cluster that it replaces has never run', async () => {
+test('a restore counts as being on new hosts, with no previous data, only if the cluster that it replaces never finished bootstrap', async () => {
   const { cluster, record } = await bootstrappedTestCluster();
   const [ordinary, afterRebuild] = [randomUUID(), randomUUID()];
   await cluster.state.writeJson(record, recordFileBefore(ordinary));
@@ -17,7 +17,7 @@ test('a restore is on new hosts only if the cluster that it replaces has never r
 });
 
 test.each([true, false])(
-  'a failed restore suggests an undo unless it follows a rebuild (%s)',
+  'a failed restore suggests restore undo, unless the rebuild command left no previous data (rebuilt: %s)',
   async (isRebuilt) => {
     const { cluster, record } = await bootstrappedTestCluster();
     const id = randomUUID();

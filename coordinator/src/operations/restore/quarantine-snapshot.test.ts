@@ -4,7 +4,7 @@ import { refusals } from '../../base/advice/refusals.js';
 import { bootstrappedTestCluster, fakeLink } from '../../testing/fake-agents.js';
 import { distributeLatestSnapshot } from './quarantine-snapshot.js';
 
-it('sources are tried by term and index, and never one that could lack an acknowledged write', async () => {
+it("a rebuild tries the members' saved data in order of raft term and index, and never data that could lack an acknowledged write", async () => {
   const { cluster, record } = await bootstrappedTestCluster();
   const logs = [
     { term: '2', index: '50' },

@@ -5,7 +5,7 @@ import type { Progress } from '../../base/progress.js';
 import { bootstrappedTestCluster, fakeLink } from '../../testing/fake-agents.js';
 import { resendWhereMissing } from './send-and-test.js';
 
-it('a snapshot that disappears from a node during the prompt is resent to that node only', async () => {
+it('a snapshot that disappears from a node during the confirmation prompt is resent to that node only', async () => {
   const { cluster } = await bootstrappedTestCluster();
   const file = { path: cluster.state.file('a.db'), sha256: 'a'.repeat(64), bytes: 3 };
   writeFileSync(file.path, 'abc');

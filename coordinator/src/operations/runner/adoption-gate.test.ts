@@ -24,7 +24,7 @@ test.each([
   { stage: 'taken', allowed: ['adopt undo', 'restart', 'defrag'], agents: 3, mode: 'heal' },
   { stage: undefined, allowed: actions, agents: 3, mode: 'heal' },
 ] as const)(
-  'adoption stage $stage decides which commands run and whether agents heal',
+  'the adoption stage ($stage) determines which commands are allowed and whether agents repair members or only watch',
   async ({ stage, allowed, agents, mode }) => {
     const { cluster } = await bootstrappedTestCluster();
     const { state, nodeAddresses } = cluster;

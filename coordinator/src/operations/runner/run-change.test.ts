@@ -80,7 +80,7 @@ it('runs the phases in order and audits plan, steps and result', async () => {
   ]);
 });
 
-it('a dry run rehearses and refuses without the lock or an audit entry', async () => {
+it('a dry run plans and tests a change without taking the state lock or writing an audit entry, even if the test fails', async () => {
   await state.whileLocked('another command', async () => {
     expect(await run({ dryRun: true })).toMatchObject({
       kind: 'planned',
@@ -93,7 +93,7 @@ it('a dry run rehearses and refuses without the lock or an audit entry', async (
   expect(await audited()).toEqual([]);
 });
 
-it('a plan without steps is neither confirmed nor executed, and is audited only as a refusal', async () => {
+it('an empty plan is neither confirmed nor executed, and gets an audit entry only if it was refused', async () => {
   steps = [];
   expect(await run({})).toMatchObject({ kind: 'nothingToDo' });
   expect(phases.join(' ')).toBe('observe plan release');
@@ -110,7 +110,7 @@ describe('the state lock', () => {
     expect(holders).toEqual([undefined, 'coordinator test', undefined]);
   });
 
-  it('blocks every change except an urgent one', () =>
+  it('blocks a change while another command holds it, unless the change is declared urgent', () =>
     state.whileLocked('another command', async () => {
       await expect(run({ yes: true })).rejects.toMatchObject(unchanged('refused'));
       expect(await run(typing('y'), { urgent: true })).toMatchObject({ kind: 'done' });
@@ -118,7 +118,7 @@ describe('the state lock', () => {
     }));
 });
 
-it('only an urgent change proceeds if the audit log cannot be written', async () => {
+it('if the audit log cannot be written, a change fails unless it is declared urgent', async () => {
   await state.makeDirectory('audit.jsonl');
   await expect(run({ yes: true })).rejects.toThrow();
   expect(phases).not.toContain('execute');
@@ -134,7 +134,7 @@ it.each([
     },
   ],
   ['state directory', () => state.write('edited', 'cluster.yaml')],
-])('refuses if the %s changes during the prompt', async (_what, meanwhile) => {
+])('refuses a change if the %s changes during the confirmation prompt', async (_what, meanwhile) => {
   await expect(run(typing('y', meanwhile))).rejects.toMatchObject(unchanged('refused'));
   expect(phases).not.toContain('execute');
   expect(await audited()).toMatchObject([{ outcome: 'refused' }]);
@@ -160,7 +160,7 @@ describe('confirmation', () => {
     expect(await run(typing('Yes'))).toMatchObject({ kind: 'done' });
   });
 
-  it.each(['', 'n', 'yesterday'])('%j declines', async (answer) => {
+  it.each(['', 'n', 'yesterday'])('treats the answer %j as no', async (answer) => {
     expect(await run(typing(answer))).toMatchObject({ kind: 'declined', notes: ['nothing was changed'] });
     expect(phases).not.toContain('execute');
     expect(await audited()).toMatchObject([{ outcome: 'refused', why: 'declined' }]);
@@ -177,7 +177,7 @@ describe('confirmation', () => {
       await expect(run(consent, byName)).rejects.toMatchObject(unchanged('refused'));
   });
 
-  it('prints the flags that a script needs', async () => {
+  it('without a terminal, fails and prints the command with the required --yes and --confirm flags', async () => {
     setCommandArgs(['test']);
     onTestFinished(() => setCommandArgs([]));
     const needs = (flags: string) => ({ parts: { exit: 'usage', next: `coordinator test ${flags}` } });

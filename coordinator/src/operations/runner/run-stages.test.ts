@@ -27,7 +27,7 @@ async function run(effects: readonly string[], answer = 'y') {
   return { outcome, questions: questions.length, acted };
 }
 
-it('asks once for all stages', async () => {
+it('asks for confirmation once for all stages of a change', async () => {
   expect(await run(['restart a'])).toMatchObject({
     outcome: { kind: 'done', done: 2, hasActed: true },
     questions: 1,
@@ -39,7 +39,7 @@ it('runs no stage if the operator declines', async () => {
   expect(await run([], 'n')).toMatchObject({ outcome: { kind: 'thrown' }, acted: [] });
 });
 
-it('stops before a stage that would exceed the confirmed plan', async () => {
+it('stops before a stage whose steps now go beyond the plan that the operator confirmed', async () => {
   expect(await run(['restart a', 'remove b'])).toMatchObject({
     outcome: { kind: 'failed', done: 1, notes: [], error: { parts: { exit: 'refused' } } },
     acted: ['first'],

@@ -91,7 +91,7 @@ it('an interrupted operation is superseded by a later rerun or an undo', async (
   expect((await auditList(context, noFlags)).notes).toEqual([]);
 });
 
-it('a single-line entry can be filtered and shown like an operation', async () => {
+it('a standalone audit entry without steps can be filtered and shown like a full operation', async () => {
   const { state, context } = await setUp();
   await audit(state, {
     action: 'member remove',

@@ -80,7 +80,7 @@ function signers(content: string | Buffer) {
   return { directory: { requests }, program: { program: ['cat', file] } };
 }
 
-it('accepts an answer in DER, in JSON, or with CRLF and the root first', async () => {
+it('accepts a signed certificate in DER, in JSON, or in PEM with CRLF and the root first', async () => {
   const leaf = await signedBy(current);
   for (const content of [
     new X509Certificate(leaf).raw,
@@ -91,7 +91,7 @@ it('accepts an answer in DER, in JSON, or with CRLF and the root first', async (
       expect(await signExternally(signer, rotating, asked)).toBe(leaf + chain);
 });
 
-it('rejects a program that still signs with the previous CA', async () => {
+it('rejects a signer program that still signs with the previous CA', async () => {
   await expect(signExternally(signers(await signedBy(previous)).program, rotating, asked)).rejects.toThrow(
     'issued by "Previous", not by the current signing CA "Issuing"',
   );
@@ -110,14 +110,14 @@ it.each([
   ['for a different key', async () => signedBy(current, {}, await newRequest())],
   ['due for renewal', () => signedBy(current, { now: earlier })],
   ['still includes localhost', () => signedBy(current, { hosts: ['localhost'] })],
-])('requests again if the stored answer is stale: %s', async (why, stale) => {
+])('asks for a new certificate if the one in the signing directory is stale: %s', async (why, stale) => {
   const { directory } = signers(await stale());
   await expect(
     signExternally(directory, rotating, { ...asked, omittedHosts: ['localhost'] }),
   ).rejects.toMatchObject({ parts: { exit: 'refused' }, files: [expect.stringContaining(why)] });
 });
 
-it('fails if the answer to the current request is wrong', async () => {
+it('fails if the externally signed certificate lacks a required key usage', async () => {
   const { directory } = signers(await signedBy(current, { usages: ['server auth'] }));
   await expect(signExternally(directory, rotating, asked)).rejects.toThrow('not valid for "client auth"');
 });

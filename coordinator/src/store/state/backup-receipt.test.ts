@@ -6,7 +6,7 @@ import { readBackupReceipt, stateDigest } from './backup-receipt.js';
 import { StateDir } from './state-dir.js';
 import { readStateFiles } from './state-files.js';
 
-it('changes the digest for state, but not for logs, temporary files or the receipt', async (test) => {
+it('the digest that detects changes since the last backup covers state files, but not logs, temporary files or the backup receipt', async (test) => {
   const dir = mkdtempSync(join(tmpdir(), 'backup-receipt-'));
   test.onTestFinished(() => rmSync(dir, { recursive: true }));
   const { state, lock } = await StateDir.create(dir, 'test');

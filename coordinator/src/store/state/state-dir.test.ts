@@ -175,7 +175,7 @@ describe('a state directory', () => {
       await (await state.lock('coordinator token')).release();
     });
 
-    it('invalidates the answer if another command has changed it', async () => {
+    it('rejects the confirmation if another command has changed the directory in the meantime', async () => {
       for (const parts of [['bootstrap.json'], ['cluster.yaml'], ['nodes', 'etcd3.json']]) {
         const { state, lock, answer } = await asked((shared) => shared.write('{}', ...parts));
         expect((await failure(answer)).parts).toMatchObject({
@@ -187,7 +187,7 @@ describe('a state directory', () => {
       }
     });
 
-    it('invalidates the answer if another command still holds the lock, and leaves that lock intact', async () => {
+    it('rejects the confirmation if another command still holds the lock, and leaves that lock intact', async () => {
       const { state, lock, answer } = await asked((shared) => shared.lock('coordinator defrag'));
       expect((await failure(answer)).parts.what).toContain('coordinator defrag');
       await lock.release();

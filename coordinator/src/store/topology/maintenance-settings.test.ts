@@ -19,7 +19,7 @@ function problems(section: string): string {
   }
 }
 
-test('maintenance is disabled without the section, and compaction without its own key', () => {
+test('automatic maintenance is off without the maintenance section, and an empty section does not enable compaction', () => {
   expect(read(threeNodes).maintenance).toBeUndefined();
   expect(withSection('{}').maintenance).toEqual({
     minReclaimableBytes: 100 * 1024 ** 2,
@@ -34,7 +34,7 @@ test('the template enables maintenance, and its example window is valid', () => 
   });
 });
 
-test('adding or changing the section is a policy change', () => {
+test('adding, changing or removing the maintenance section does not change the etcd members', () => {
   const [off, on, other] = [
     read(threeNodes),
     withSection('{}'),
@@ -61,14 +61,14 @@ test.each([
   ['{ window: { from: "22:00", to: "04:00", days: [Sundae] } }', 'window.days'],
   ['{ window: { from: "22:00", to: "04:00", timeZone: Europe/Berlim } }', 'window.timeZone'],
   ['{ window: { from: "22:00", to: "04:00", timeZone: "+02:00" } }', 'window.timeZone'],
-])('maintenance: %s is rejected, naming %s', (section, key) => {
+])('the maintenance section %s is rejected with an error that mentions %s', (section, key) => {
   expect(problems(section)).toContain(key);
 });
 
 test.each([
   ['[]', 'remove the key'],
   ['[mon, mon, tue, wed, thu, fri, sat, sun]', 'at most once'],
-])('the error for the days %s says how to correct them', (days, advice) => {
+])('the error for the maintenance window days %s says how to correct them', (days, advice) => {
   expect(problems(`{ window: { from: "22:00", to: "04:00", days: ${days} } }`)).toContain(advice);
 });
 

@@ -24,7 +24,7 @@ it('before bootstrap, everything can change except the cluster name and PKI sett
   expect(paths(notApplicable(all, 'made'))).toEqual([...authorities, ...lifetimes]);
 });
 
-it('in a running cluster, settings change with a restart, addresses with a move, policies with neither', () => {
+it('in a running cluster, changes are classified as needing a restart, changing an address, or not affecting the members', () => {
   const all = [...members, ...addresses, ...settings, ...authorities, ...lifetimes, ...policies].map(change);
   expect(paths(notApplicable(all, 'running'))).toEqual([...members, ...authorities]);
   expect(paths(all.filter(needsRestart))).toEqual(settings);

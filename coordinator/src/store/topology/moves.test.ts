@@ -20,7 +20,7 @@ const read = (text: string) => parseTopology(text, 'cluster.yaml', () => '').top
 const addresses = (text: string) => nodeAddressesOf(read(text));
 const moved = (text: string) => movesOf(addresses(before), addresses(text));
 
-it('a new address moves etcd, a new DNS name only needs a certificate, a new agent port neither', () => {
+it("a new address changes etcd's URLs and certificates, a new DNS name only the certificates, and a new agent port neither", () => {
   const changes = (text: string) =>
     moved(text).map((move) => [move.after.name, movesEtcd(move), changesCertificates(move)]);
   expect(changes(before.replace('10.0.0.1', '10.0.0.9'))).toEqual([['a', true, true]]);
@@ -58,7 +58,7 @@ it.each([
   ['one address', before.replace('10.0.0.1', '10.0.0.9')],
   ['the client port of all nodes', `${before}etcd: { clientPort: 4001, listenClient: ["127.0.0.1"] }\n`],
   ['certificate names', before.replace(', dns: [b.example.org]', ', ips: [10.1.0.2]')],
-])('the stored file is updated node by node for a change of %s', (_what, after) => {
+])('the stored topology file is updated one node at a time for a change of %s', (_what, after) => {
   const names = ['a', 'b'];
   let text = before;
   for (const [at, name] of names.entries()) {

@@ -23,7 +23,7 @@ it('reordering the nodes is not a change', () => {
   ).toEqual([]);
 });
 
-it('adding a node to the record is idempotent, and removing it marks it as unwanted', () => {
+it('adding a node to the cluster record is idempotent, and removing it bars it from rejoining', () => {
   const [first, second, third] = nodeAddresses(3);
   const record = recordOf([first!, second!], true);
   const grown = withNodes(record, [first!, second!, third!], ['n2']);

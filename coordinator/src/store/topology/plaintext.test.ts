@@ -38,11 +38,11 @@ it.each([
     ],
   ],
   ['plaintext: { peers: true }', ['https://10.0.0.1:2379', 'https://10.0.0.1:2379', 'http://10.0.0.1:2380']],
-])('resolves %s', (etcd, expected) => {
+])('derives the listen, advertise and peer URLs from the etcd settings %s', (etcd, expected) => {
   expect(urlsOf(textOf(etcd))).toEqual(expected);
 });
 
-it('binds the listed addresses of a node with a DNS name if http uses the same port on loopback', () => {
+it('a node with a DNS name serves https only on its listenClient addresses if http uses the same port on loopback', () => {
   const text = textOf('plaintext: { listenClient: [127.0.0.1] }', 'a.example, listenClient: [10.0.0.1]');
   expect(urlsOf(text)[0]).toBe('https://10.0.0.1:2379,http://127.0.0.1:2379');
 });
@@ -54,13 +54,13 @@ it.each([
   'plaintext: { listenClient: [address], advertise: ["http://a:99999"] }',
   'plaintext: { listenClient: [127.0.0.1], advertise: [http] }',
   'listenClient: [0.0.0.0], plaintext: { listenClient: [127.0.0.1] }',
-])('rejects %s', (etcd) => {
+])('rejects the invalid http settings %s', (etcd) => {
   expect(() => parse(textOf(etcd))).toThrow(
     expect.objectContaining({ parts: expect.objectContaining({ exit: 'usage' }) }),
   );
 });
 
-it('hardens the stored topology one node at a time', () => {
+it('turning off http is written to the stored topology one node at a time', () => {
   const text = textOf('plaintext: { listenClient: [address], peers: true }');
   const [before, after] = [parse(text), parse(textOf(''))];
   expect(movesOf(nodeAddressesOf(before), nodeAddressesOf(after)).map(movesEtcd)).toEqual([true, true]);

@@ -31,17 +31,17 @@ test.each([
   ['proxy', 'http://user:HUNTER2@proxy.example.org:3128'],
   ['recipients', ['AGE-SECRET-KEY-1HUNTER2']],
   ['recipients', 'AGE-SECRET-KEY-1HUNTER2'],
-])('a secret in %s is refused without being repeated', (key, value) => {
+])('a secret in %s is refused without being echoed in the error', (key, value) => {
   const problems = problemsOf({ every: '1h', s3: { ...valid, [key]: value } });
   expect(problems).toContain(`cluster.yaml:3: snapshots.s3.${key}`);
   expect(problems).not.toMatch(/HUNTER2/i);
 });
 
-test('a URL in place of the section is not repeated either', () => {
+test('a URL with credentials in place of the s3 section is not echoed in the error', () => {
   expect(problemsOf({ every: '1h', s3: 'https://key:HUNTER2@s3.example.org' })).not.toContain('HUNTER2');
 });
 
-test('a destination requires a schedule and a positive keep', () => {
+test('an S3 destination requires snapshots.every and a positive snapshots.s3.keep', () => {
   expect(problemsOf({ s3: valid })).toContain('snapshots.every');
   expect(problemsOf({ every: '1h', s3: { ...valid, keep: 0 } })).toContain('snapshots.s3.keep');
 });

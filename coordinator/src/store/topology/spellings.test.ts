@@ -61,7 +61,7 @@ it.each<[string, unknown, unknown]>([
     { ETCD_MAX_TXN_OPS: '256', ETCD_LOG_LEVEL: 'warn' },
   ],
   ['etcd.options', { ETCD_FEATURE_GATES: ['A=true', 'B=false'] }, { ETCD_FEATURE_GATES: 'A=true,B=false' }],
-])('%s: %j is read as %j', (path, written, value) => {
+])('the topology setting %s: %j is read as %j', (path, written, value) => {
   expect(read(fileWith(path, written)).topology).toHaveProperty(path, value);
   expect(fitsJsonSchema(fileWith(path, written))).toBe(true);
 });
@@ -91,7 +91,7 @@ it.each<[string, unknown, string]>([
   ['etcd.options', { ETCD_DATA_DIR: '/x' }, 'ETCD_DATA_DIR'],
   ['etcd.options', { 'wal-dir': '/x' }, 'etcd.walDir'],
   ['etcd.options', { 'quota-backend-bytes': 1 }, 'etcd.quotaBackendBytes'],
-])('%s: %j is rejected with a message that shows %s', (path, written, example) => {
+])('the topology setting %s: %j is rejected with a message that mentions %s', (path, written, example) => {
   expect(problemsOf(fileWith(path, written))).toContain(example);
   expect(fitsJsonSchema(fileWith(path, written))).toBe(false);
 });
@@ -101,7 +101,7 @@ it.each<[string, unknown]>([
   ['etcd.heartbeatInterval', '250s'],
   ['pki.caExpiry', '0h'],
   ['etcd.options', { 'max-txn-ops': 1, ETCD_MAX_TXN_OPS: 1 }],
-])('%s: %j is rejected, although a JSON schema cannot express the rule', (path, written) => {
+])('the topology setting %s: %j is rejected, although a JSON schema cannot express the rule', (path, written) => {
   expect(problemsOf(fileWith(path, written))).toContain(path);
 });
 
@@ -133,7 +133,7 @@ it.each<[string, unknown, unknown, unknown]>([
   ['healing.orphan', '90m', '1h30m', '1h'],
   ['snapshots.every', '24h', '1d', '2d'],
   ['pki.expiry', '525600m', '365d', '366d'],
-])('%s: from %j, %j is no change but %j is', (path, stored, same, other) => {
+])('for the setting %s stored as %j, the equivalent %j is not a change, but %j is', (path, stored, same, other) => {
   const before = read(fileWith(path, stored)).topology;
   const edited = (value: unknown) => keepRetention(before, read(fileWith(path, value)));
   expect(differences(before, edited(same).topology)).toEqual([]);

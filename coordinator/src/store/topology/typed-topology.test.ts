@@ -156,7 +156,7 @@ function read(text: string): unknown {
   return reading.value;
 }
 
-test.each(paths)('%s has the same result in every spelling', (name, path) => {
+test.each(paths)('the topology key %s is read the same in uppercase, in kebab-case and with equivalent forms of its value', (name, path) => {
   const sample = samples.find((each) => valueAt(each, path) !== undefined);
   expect(sample, `add ${name} to the sample`).toBeDefined();
   const key = path.at(-1)!;
@@ -178,7 +178,7 @@ test.each([
   ['maintenance.window.to', ['4:00', '4 am']],
   ['maintenance.minReclaimablePercent', ['50%', '"50 %"']],
   ['maintenance.emergencyRetention', ['1_000', '1,000']],
-])('%s can be written as %j', (name, values) => {
+])('the topology setting %s accepts the equivalent forms %j', (name, values) => {
   for (const value of values)
     expect(read(written(samples[0]!, name.split('.'), { value }))).toEqual(topologySchema.parse(samples[0]));
 });
@@ -193,7 +193,7 @@ test.each([
   ['etcd.dataDir', ''],
   ['pki.expiry', '6M'],
   ['pki.etcdCa.signer', 'sign --profile etcd'],
-])('%s: %j is ambiguous or wrong, and is rejected', (name, value) => {
+])('the topology setting %s: %j is ambiguous or wrong, and is rejected', (name, value) => {
   expect(read(written(samples[1]!, name.split('.'), { value }))).toMatchObject([
     { path: expect.stringContaining(name) },
   ]);
@@ -206,7 +206,7 @@ test('a section whose entries are all commented out has its defaults', () => {
   expect(topologyOf(text).topology).toEqual(topologyOf(threeNodes).topology);
 });
 
-test('errors name their own line after other values are respelled', () => {
+test('errors report the right line numbers in a topology whose keys and values were normalized', () => {
   const problems = (text: string) => {
     try {
       return topologyOf(threeNodes + text);
@@ -220,7 +220,7 @@ test('errors name their own line after other values are respelled', () => {
   ]);
 });
 
-test.each(['\r', '\r\n'])('a stored topology with %j line ends and other spellings can be edited', (end) => {
+test.each(['\r', '\r\n'])('a stored topology with %j line endings and nonstandard spellings is edited like its normalized form', (end) => {
   const clean = `# Production\n${threeNodes}etcd:\n  clientPort: 2379 # for clients\n`;
   const typed = clean.replace('nodes:', 'Nodes:').replace('2379', '"2379"').replaceAll('\n', end);
   const { topology, sources } = topologyOf(typed);

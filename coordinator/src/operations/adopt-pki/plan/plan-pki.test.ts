@@ -60,8 +60,8 @@ function plan(tls: Partial<ExistingTls>, facts: Partial<AdoptedPkiFacts> = {}) {
 
 const shared = await leaf(previous);
 
-describe('planAdoptedPki', () => {
-  it('signs with the previous client CA if its key is on a host', () => {
+describe('the certificate plan for adopting an existing cluster', () => {
+  it("keeps issuing certificates from the cluster's existing client CA if its key is found on a host", () => {
     const { adopted, caKey, record, warnings } = plan({
       etcd: shared,
       peer: shared,
@@ -74,7 +74,7 @@ describe('planAdoptedPki', () => {
     expect(warnings).toEqual([]);
   });
 
-  it('copies no key if the topology names the previous client CA', () => {
+  it('copies no CA key from a host if the topology already configures the existing client CA for signing', () => {
     const facts = {
       signing: { etcd: previous.certificate, peer: ourPeer.certificate },
       own: { etcd: { certificates: previous.certificate, key: { program: ['sign'] } } },
@@ -85,7 +85,7 @@ describe('planAdoptedPki', () => {
     });
   });
 
-  it('trusts both CAs if the key is missing, belongs to another CA, or its CA is about to expire', async () => {
+  it("trusts the old CA alongside a new one if the old CA's key is missing or does not match, or the CA is about to expire", async () => {
     const expiring = await authority('expiring', '48h');
     for (const tls of [
       { etcd: shared },
@@ -111,11 +111,11 @@ describe('planAdoptedPki', () => {
     expect(() => plan({ etcd: { ...etcd, trusted: intermediate.certificate } })).toThrow(refused);
   });
 
-  it('keeps nothing of a cluster without TLS', () => {
+  it('keeps no certificates or CA key if the cluster does not use TLS', () => {
     expect(plan({})).toMatchObject({ adopted: undefined, caKey: undefined, warnings: [] });
   });
 
-  it('requires client auth only of the peer certificate', async () => {
+  it('accepts a server certificate without the client auth usage, but refuses such a peer certificate', async () => {
     const serverOnly = await leaf(previous, { usages: ['server auth'] });
     expect(plan({ etcd: serverOnly }).adopted?.keepCertificates).toBe(true);
     expect(() => plan({ peer: serverOnly })).toThrow(refused);

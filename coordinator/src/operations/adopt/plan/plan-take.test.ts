@@ -62,8 +62,8 @@ const withEndpoint = (change: object): Facts => ({
   endpoints: base.endpoints.map((endpoint, at) => (at === 1 ? { ...endpoint, ...change } : endpoint)),
 });
 
-describe('the derived topology', () => {
-  test.each(Object.entries(layouts))('keeps the data directory of the %s layout', (_name, layout) => {
+describe('the topology that adopt take derives from an existing cluster', () => {
+  test.each(Object.entries(layouts))('keeps the data directory of a %s installation', (_name, layout) => {
     expect(plan(factsOf(layout))).toMatchObject({
       nodes: ['etcd0', 'etcd1', 'etcd2'],
       completes: true,
@@ -71,7 +71,7 @@ describe('the derived topology', () => {
     });
   });
 
-  test("keeps the operator's keys, and takes etcd's settings from the hosts", () => {
+  test("keeps the operator's install, healing and PKI settings, but takes etcd's settings from the hosts", () => {
     const install = { from: 'package' };
     const etcd = { install, heartbeatInterval: 300, options: { 'max-txn-ops': 9 } };
     const own = { etcd, healing: { mode: 'watch' }, pki: { expiry: '8760h' } };
@@ -88,7 +88,7 @@ describe('the derived topology', () => {
     expect(topology.etcd.options).toMatchObject(options);
   });
 
-  test('names members after the nodes at their addresses if the names are swapped', () => {
+  test('matches members to nodes by address if the member names are swapped', () => {
     const members = base.members.map((member, at) => ({ ...member, name: `etcd${2 - at}` }));
     expect(plan({ ...base, members }).topology.nodes).toMatchObject(stored.nodes);
   });
@@ -139,7 +139,7 @@ describe('adoption checks', () => {
     expect(refused(factsOf({ ...layouts.runbook, version: '3.2.32' }))).toHaveLength(3);
   });
 
-  test('an option is dropped only if the operator names it', () => {
+  test('an etcd option that cannot be carried over blocks the adoption unless --drop names it', () => {
     const facts = withSetting('ETCD_CLIENT_CRL_FILE', '/etc/ssl/etcd.crl');
     expect(refused(facts, { drop: ['cors'] })).toEqual(['etcd1']);
     expect(plan(facts, { drop: ['client-crl-file'] }).warnings).toEqual([
@@ -152,7 +152,7 @@ describe('adoption checks', () => {
     expect(plan(base, { drop: ['--cors', 'ETCD_LISTEN_CLIENT_URLS'] }).nodes).toHaveLength(3);
   });
 
-  test('the v2 API, JWT and the election tick advance are kept as options', () => {
+  test('the settings for the v2 API, JWT tokens and the initial election tick advance are carried over to etcd.options', () => {
     const settings = {
       ETCD_ENABLE_V2: 'true',
       ETCD_INITIAL_ELECTION_TICK_ADVANCE: 'false',
@@ -161,7 +161,7 @@ describe('adoption checks', () => {
     expect(plan(factsOf({ ...layouts.debian, settings })).topology.etcd.options).toEqual(settings);
   });
 
-  test('a host without a binary needs etcd.install', () => {
+  test('a host without an etcd binary is refused unless the topology sets etcd.install', () => {
     const check = { hasBinary: false };
     expect(refused(base, { check })).toHaveLength(3);
     expect(

@@ -22,7 +22,7 @@ function facts(healthy = nodes, serving = healthy): UndoFacts {
   return { taken: nodes, statuses: new Map(), state: { members, listed: [], alarms: [] }, serving };
 }
 
-test('a member that is down is restored first, and the others one at a time', () => {
+test('adopt undo first returns a member that is down to its original setup, then the others one at a time', () => {
   expect(planUndo(all, facts(['n0', 'n1']))).toEqual({
     unchecked: ['n2'],
     rolling: ['n0', 'n1'],
@@ -30,16 +30,16 @@ test('a member that is down is restored first, and the others one at a time', ()
   });
 });
 
-test('a healthy member is not stopped while another is down, unless an outage is accepted', () => {
+test('adopt undo does not stop a healthy member while another is down, unless --allow-downtime is given', () => {
   expect(() => planUndo({ ...all, node: 'n1' }, facts(['n0', 'n1']))).toThrow(refusal);
   expect(planUndo({ node: 'n1', allowDowntime: true }, facts(['n0', 'n1'])).unchecked).toEqual(['n1']);
 });
 
-test('wrong credentials do not make running members count as down', () => {
+test('with wrong credentials, adopt undo is refused instead of treating the running members as down', () => {
   expect(() => planUndo(all, facts([], nodes))).toThrow(refusal);
 });
 
-test('an outage is suggested only if a member is down, not if the credentials are wrong', () => {
+test('a refused adopt undo suggests --allow-downtime if a member is down, but not if the credentials are wrong', () => {
   const advising = (next: unknown) => expect.objectContaining({ parts: expect.objectContaining({ next }) });
   expect(() => planUndo(all, facts([], nodes))).toThrow(
     advising(expect.not.stringContaining('--allow-downtime')),
@@ -49,7 +49,7 @@ test('an outage is suggested only if a member is down, not if the credentials ar
   );
 });
 
-test('a node that cannot be restored blocks only requests that include it', () => {
+test('a node under repair blocks adopt undo for the whole cluster, but not for another single node', () => {
   const repairing = {
     ...facts(),
     statuses: new Map([['n2', status('taken', 'its member is being repaired')]]),
@@ -58,7 +58,7 @@ test('a node that cannot be restored blocks only requests that include it', () =
   expect(planUndo({ ...all, node: 'n1' }, repairing)).toMatchObject({ rolling: ['n1'], completes: false });
 });
 
-test("an agent's journal overrides the record, and an interrupted finish cannot be undone", () => {
+test('adopt undo trusts the agents over the stored list of adopted nodes, and is refused once adopt finish has run on any node', () => {
   const record = (stage: string) =>
     ({ members: nodes.map((name) => ({ name })), adoption: { stage, taken: nodes } }) as ClusterRecord;
   expect(

@@ -18,7 +18,7 @@ const pending = new Map([
 ]);
 const refused = expect.objectContaining({ parts: expect.objectContaining({ exit: 'refused' }) });
 
-it('refuses disjoint suites, but accepts the change in two steps', () => {
+it('refuses a switch to cipher suites that share none with the current ones, but accepts adding first and removing later', () => {
   const change = (from: string[], to: string[]) => () =>
     refuseDisjointSuites(topology(...from), topology(...to), {}, new Map());
   expect(change([a], [b])).toThrow(refused);
@@ -26,12 +26,12 @@ it('refuses disjoint suites, but accepts the change in two steps', () => {
     expect(step).not.toThrow();
 });
 
-it('refuses the second step if the first was applied without a restart', () => {
+it('refuses to remove the old cipher suite if the members have not restarted since the new one was added', () => {
   expect(() => refuseDisjointSuites(topology(a, b), topology(b), {}, pending)).toThrow(refused);
   expect(() => refuseDisjointSuites(topology(a, b), topology(), {}, pending)).not.toThrow();
 });
 
-it('checks the members that an interrupted apply has changed, and allows a return to the stored suites', () => {
+it('after an interrupted apply, refuses cipher suites that an already changed member lacks, but allows the stored ones', () => {
   const record = { rollout: [{ node: 'n1', settings: tuningOf(topology(b)) }] } as never;
   expect(() => refuseDisjointSuites(topology(a, b), topology(a), record, new Map())).toThrow(refused);
   expect(() => refuseDisjointSuites(topology(a, b), topology(a, b), record, pending)).not.toThrow();

@@ -105,7 +105,7 @@ const [three, five] = [topologyOf(3), topologyOf(5)];
 const all = ['n0', 'n1', 'n2'];
 
 it.each([false, true])(
-  "a missing quota means etcd's default, which the data must fit (--no-restart: %s)",
+  "removing the quota setting is refused if the database exceeds etcd's default quota (--no-restart: %s)",
   (noRestart) => {
     const large = topologyOf(3, `quotaBackendBytes: ${4 * GiB}`);
     expect(
@@ -130,14 +130,14 @@ it('the address of an enrolled node can be corrected without a restart until the
   expect(plan(four, corrected, waiting)).toMatchObject({ restarts: ['n3'], joining: [] });
 });
 
-it('the advice for omitted nodes names all of them', () => {
+it('if the file omits existing nodes, apply is refused and suggests --remove with all their names', () => {
   expect(plan(five, three)).toMatchObject({
     exit: 'refused',
     next: expect.stringMatching(/--remove n3 n4$/),
   });
 });
 
-it('members that are down are removed first, and healthy ones after the restarts', () => {
+it('when apply removes nodes and changes settings, down members are removed before the restarts and healthy ones after', () => {
   expect(
     plan(five, topologyOf(3, 'snapshotCount: 5000'), { remove: ['n3', 'n4'], down: ['n4'] }),
   ).toMatchObject({ removeFirst: ['n4'], restarts: all, removeLast: ['n3'] });
@@ -173,7 +173,7 @@ it('reapplying the previous file restarts only the members that an unfinished ap
   });
 });
 
-it('members that only the coordinator cannot reach are neither restarted together nor rebuilt', () => {
+it('if the coordinator cannot reach members that their agents report as running, setting and address changes are refused', () => {
   const [tuned, moved] = [topologyOf(3, 'snapshotCount: 5000'), topologyOf(3, '', [0, 1, 2])];
   expect(plan(three, moved, { down: all })).toMatchObject({ kind: 'readdress' });
   for (const target of [tuned, moved])

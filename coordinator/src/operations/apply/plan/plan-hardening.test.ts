@@ -17,7 +17,7 @@ function plan(before: Adopted, after: Adopted, { changesNodes = false, silent = 
 
 const refused = expect.objectContaining({ exitCode: 6 });
 
-describe('planHardening', () => {
+describe('phasing out the certificates and CAs kept from an adopted cluster', () => {
   it('plans nothing if the settings are unchanged', () => {
     expect(plan(all, all)).toBeUndefined();
     expect(plan(undefined, { keepCertificates: false })).toBeUndefined();
@@ -28,7 +28,7 @@ describe('planHardening', () => {
     [all, { trustClientCa: true }, true, ['peer']],
     [all, null, true, ['etcd', 'peer']],
     [{ trustClientCa: true }, undefined, false, ['etcd']],
-  ])('plans the change from %j to %j', (before, after, replacesCertificates, drops) => {
+  ])('plans the certificate replacements and CA removals for a settings change from %j to %j', (before, after, replacesCertificates, drops) => {
     expect(plan(before, after)).toEqual({ nodes, replacesCertificates, drops });
   });
 
@@ -37,11 +37,11 @@ describe('planHardening', () => {
     [all, { keepCertificates: true, trustPeerCa: true }],
     [undefined, { keepCertificates: true }],
     [{ trustClientCa: true }, { trustPeerCa: true }],
-  ])('refuses the change from %j to %j', (before, after) => {
+  ])('refuses to change the settings for kept certificates and CAs from %j to %j', (before, after) => {
     expect(() => plan(before, after)).toThrow(refused);
   });
 
-  it('refuses to harden while nodes change or an agent is unreachable', () => {
+  it('is refused if the same apply changes nodes, or if an agent is unreachable', () => {
     expect(() => plan(all, undefined, { changesNodes: true })).toThrow(refused);
     const failure = new Failure({ exit: 'unreachable', what: 'b is down' });
     expect(() => plan(all, undefined, { silent: [{ nodeAddress: { name: 'b' }, failure }] })).toThrow(

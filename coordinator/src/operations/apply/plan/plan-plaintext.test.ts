@@ -17,7 +17,7 @@ const connection = (local: string, address: string, port: number, isShared = fal
   isShared,
 });
 
-it('lists only the users of listeners that close', () => {
+it('lists only the clients of the http listeners that the change would close', () => {
   const incoming = [connection('10.0.0.1', '10.0.0.9', 1), connection('127.0.0.1', '127.0.0.1', 2)];
   const users = (etcd: string) =>
     plaintextUsers([[{ node: 'a', incoming, own: [] }]], nodesOf(etcd)).map(({ address }) => address);
@@ -26,7 +26,7 @@ it('lists only the users of listeners that close', () => {
   expect(users('plaintext: { listenClient: [0.0.0.0] }')).toEqual([]);
 });
 
-it('on a shared port, ignores agents and short connections but not an application on the same host', () => {
+it("if http and https share a port, the client list omits agents and brief connections, but not an application on an agent's host", () => {
   const [agent, brief, application] = [1, 2, 3].map((port) => connection('10.0.0.1', '10.0.0.2', port, true));
   const other = { node: 'b', incoming: [], own: [agent!.remote] };
   const samples = [
@@ -42,7 +42,7 @@ it.each([
   [5, '3.4.25', true],
   [5, '3.5.7', false],
   [5, '3.5.8', true],
-])('a shared port with agent level %d and etcd %s is accepted: %s', (level, version, isAccepted) => {
+])('serving http and https on one port with agent feature level %d and etcd %s is accepted: %s', (level, version, isAccepted) => {
   const live = { levels: new Map([['a', level]]), state: { members: [{ version }] } as never };
   const check = () =>
     checkPlaintext(nodesOf(''), nodesOf('plaintext: { listenClient: [address] }'), live, false);
@@ -51,7 +51,7 @@ it.each([
     expect(check).toThrow(expect.objectContaining({ parts: expect.objectContaining({ exit: 'refused' }) }));
 });
 
-it('an advertised http port is closed only on request, even if no application is connected', () => {
+it('closing an advertised http port requires --disconnect-clients, even if no application is connected', () => {
   const live = { levels: new Map([['a', 5]]), state: { members: [{ version: '3.5.30' }] } as never };
   const advertised = nodesOf('plaintext: { listenClient: [address], advertise: [http] }');
   const listening = nodesOf('plaintext: { listenClient: [address] }');

@@ -9,13 +9,13 @@ const inspected = renderTopology({ document, authorities: [], omitted: [] } as n
 const apply = (text: string, record: { clusterId: string } | undefined) => () =>
   refuseInspectedTopology({ sources: new Map([['cluster.yaml', text]]) }, record, 'cluster.yaml');
 
-test('the topology from adopt inspect is refused for the adopted cluster, even after an edit', () => {
+test('the apply command refuses the draft topology from adopt inspect once that cluster is adopted, even if the draft was edited', () => {
   const refusal = expect.objectContaining({ parts: expect.objectContaining({ exit: 'refused' }) });
   expect(apply(inspected, { clusterId })).toThrow(refusal);
   expect(apply(`# My notes\n${inspected}healing: { mode: heal }\n`, { clusterId })).toThrow(refusal);
 });
 
-test('that topology is accepted before adoption, for another cluster, or without its header comment', () => {
+test('the draft topology from adopt inspect is accepted before adoption, for another cluster, or without its header comment', () => {
   expect(apply(inspected, undefined)).not.toThrow();
   expect(apply(inspected, { clusterId: '1234' })).not.toThrow();
   expect(apply(inspected.replace(/^.*\n/, ''), { clusterId })).not.toThrow();

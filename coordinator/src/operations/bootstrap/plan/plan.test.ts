@@ -125,7 +125,7 @@ describe('a bootstrap plan for any situation', () => {
     );
   });
 
-  it('quarantines data only for a reset, and only data of the recorded bootstrap', () => {
+  it('moves data directories aside only with --reset, and only those created by the bootstrap that is being reset', () => {
     fc.assert(
       fc.property(anySituation, (situation) => {
         for (const step of steps(situation)) {
@@ -142,7 +142,7 @@ describe('a bootstrap plan for any situation', () => {
     );
   });
 
-  it('orders its steps from enrollment to verification, and saves the record before configuring', () => {
+  it('orders its steps from enrollment to verification, and saves the cluster record before configuring the nodes', () => {
     const order: BootstrapStep['kind'][] = [
       'enrol',
       'quarantine',
@@ -172,7 +172,7 @@ describe('a bootstrap plan for any situation', () => {
     );
   });
 
-  it('creates a record for a new cluster, and runs preflight on every node if it starts any', () => {
+  it('creates a cluster record for a new cluster, and runs preflight checks on every node if it starts any member', () => {
     fc.assert(
       fc.property(anySituation, (situation) => {
         const found = kinds(situation);
@@ -201,7 +201,7 @@ describe('a bootstrap plan for any situation', () => {
     );
   });
 
-  it('generates a new cluster token only if there is no record or on a reset', () => {
+  it('generates a new cluster token only for a new cluster or with --reset', () => {
     fc.assert(
       fc.property(anySituation, (situation) => {
         const hasNewToken = steps(situation).some((step) => step.kind === 'record' && step.what === 'new');
@@ -211,7 +211,7 @@ describe('a bootstrap plan for any situation', () => {
     );
   });
 
-  it('refuses if a node has a newer generation or belongs to another bootstrap', () => {
+  it('refuses if a node has a newer configuration than the coordinator or belongs to another bootstrap', () => {
     fc.assert(
       fc.property(anySituation, (situation) => {
         const { record } = situation;
@@ -232,7 +232,7 @@ describe('a bootstrap plan for any situation', () => {
 });
 
 describe('a node that an operator removed', () => {
-  it('is never enrolled, certified, started or verified, and its data loss causes no refusal', () => {
+  it('is never enrolled, issued certificates, started or verified, and its missing data does not block the bootstrap', () => {
     fc.assert(
       fc.property(anySituation, (situation) => {
         for (const name of situation.record?.unwanted ?? []) {
@@ -285,7 +285,7 @@ describe('a reinstalled host', () => {
     );
   });
 
-  it('is checked, certified and configured if it replaces a member, and its agent starts etcd', () => {
+  it('gets preflight checks, certificates and configuration if it replaces a member, and starting etcd is left to its agent', () => {
     const replaces = [{ node: 'n1', memberId: record.members[1]!.memberId }];
     const replaced = situation({ record: { ...record, replaces }, specsDiffer: true });
     expect(kinds(replaced)).toEqual(['record', 'configure', 'preflight', 'certify', 'configure', 'verify']);
@@ -294,7 +294,7 @@ describe('a reinstalled host', () => {
   });
 });
 
-it("data loss on one node of a bootstrapped cluster is refused and left to that node's agent", () => {
+it('bootstrap is refused as unnecessary if one node of a running cluster has lost its data, because its agent repairs it', () => {
   const all = nodeAddresses(3);
   const record = recordOf(all, true);
   const gone: Partial<NodeObservation> = {
@@ -310,7 +310,7 @@ it("data loss on one node of a bootstrapped cluster is refused and left to that 
   ]);
 });
 
-it('data loss on a majority of a bootstrapped cluster is refused with advice to run recover', () => {
+it('bootstrap is refused with advice to run the recover command if a majority of a bootstrapped cluster has lost its data', () => {
   const all = nodeAddresses(3);
   const record = recordOf(all, true);
   const gone: Partial<NodeObservation> = {
@@ -381,7 +381,7 @@ describe('the bootstrap plan', () => {
     expect(nodesOf(resumed, 'certify')).toEqual(['n1']);
   });
 
-  it('only verifies if nodes have damaged files that their agents can rewrite', () => {
+  it('only verifies the cluster if nodes have damaged certificate files, because their agents can rewrite them', () => {
     const damaged: Partial<NodeObservation> = { files: { kind: 'damaged', which: ['/etc/etcd/etcd.pem'] } };
     const nodes = three.map((nodeAddress) =>
       linked(observationOf(nodeAddress, recordOf(three, true), damaged), nodeAddress),
@@ -405,7 +405,7 @@ describe('the bootstrap plan', () => {
     expect(nodesOf(resumed, 'start')).toEqual(['n1']);
   });
 
-  it('resumes with the same record if only one node has received its spec', () => {
+  it('resumes an interrupted bootstrap and configures only the nodes that have not received their configuration', () => {
     const nodes = three.map((nodeAddress, index) =>
       linked(
         observationOf(nodeAddress, unfinished, {

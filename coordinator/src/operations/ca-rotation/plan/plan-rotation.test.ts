@@ -24,7 +24,7 @@ function plan(request: Partial<RotationRequest>, facts: Partial<RotationFacts> =
   );
 }
 
-it('waits for --finish only if Prometheus depends on the rotated CA', () => {
+it('a CA rotation pauses until --finish only if Prometheus depends on the rotated CA and that CA is not compromised', () => {
   expect(plan({}).stages).toEqual(['issuing', 'overlapping']);
   expect(plan({ authorities: ['peer', 'agent'] }).stages).toEqual(['issuing', 'restarting', 'overlapping']);
   for (const { stages } of [
@@ -35,7 +35,7 @@ it('waits for --finish only if Prometheus depends on the rotated CA', () => {
     expect(stages).toEqual(['issuing', 'dropping', 'finishing']);
 });
 
-it('refuses --finish until the monitor certificate is replaced, but resumes an interrupted one', () => {
+it('--finish is refused while Prometheus has a certificate from the old CA, unless an earlier --finish was interrupted', () => {
   const finish = (stage: 'overlapping' | 'finishing', monitor: typeof current) =>
     plan({ action: 'finish' }, { stored: atStage(plan({}).record, stage), monitors: [monitor] }).stages;
   expect(() => finish('overlapping', previous)).toThrow('monitor/prometheus');
@@ -43,7 +43,7 @@ it('refuses --finish until the monitor certificate is replaced, but resumes an i
   expect(finish('finishing', previous)).toEqual(['finishing']);
 });
 
-it('names the monitor certificates that --stolen and --abort invalidate', () => {
+it('lists the Prometheus client certificates that a rotation with --stolen or --abort invalidates', () => {
   const abort = plan({ action: 'abort' }, { stored: atStage(plan({}).record, 'overlapping') });
   expect(rejectedMonitors(plan({}), [current])).toEqual([]);
   expect(rejectedMonitors(plan({ stolen: true }), [current])).toEqual([current]);

@@ -40,7 +40,7 @@ it.each<[Application, string]>([
   [{ name: 'db', hasCN: true, program: 'patroni' }, 'certs client db --no-cn'],
   [{ name: 'db', hasCN: false, program: 'patroni' }, '--prefix=true /service/'],
   [{ ...kubernetes, hasCN: false }, 'certs client k8s --cn'],
-])('refuses to lock out %j', (application, advice) => {
+])('refuses to enable authentication if that would lock out the application %j', (application, advice) => {
   expect(refusal(facts({ applications: [application] }))?.next).toContain(advice);
 });
 
@@ -57,12 +57,12 @@ it.each([
   ['3.5.36', '3.5.37'],
   ['3.6.17', '3.6.18'],
   ['3.7.4', '3.7.5'],
-])('warns about the role checks of etcd %s, but not %s', (version, fixed) => {
+])('enabling authentication warns about flawed permission checks in etcd %s, but not in the fixed release %s', (version, fixed) => {
   expect(planEnable(facts({}, version)).warnings).toEqual([expect.stringContaining(fixed)]);
   expect(planEnable(facts({}, fixed)).warnings).toEqual([]);
 });
 
-it('warns about the v2 API and about a company root', () => {
+it('enabling authentication warns about the v2 API, and that an operator-supplied CA could issue a certificate for root', () => {
   expect(planEnable(facts({}, '3.3.25')).warnings.join()).toContain('v2 API');
   const topology = {
     etcd: { options: { ETCD_ENABLE_V2: 'true' } },
@@ -71,12 +71,12 @@ it('warns about the v2 API and about a company root', () => {
   expect(planEnable(facts({ topology }, '3.5.37')).warnings.join()).toMatch(/v2 API.*common name root/);
 });
 
-it('refuses if an agent has no client certificate', () => {
+it('refuses to enable authentication if an agent has no client certificate', () => {
   const agents = { failure: undefined, withoutCertificate: ['n0'], clientHosts: [] };
   expect(refusal(facts({ agents }))?.next).toContain('certs renew');
 });
 
-it.each([true, false])('an unchanged setting (%s) is only confirmed, and only after a restore', (enabled) => {
+it.each([true, false])('if authentication is already as requested (enabled: %s), the plan is empty unless a restore left the setting unconfirmed', (enabled) => {
   const plan = enabled ? planEnable : planDisable;
   const same = facts({ access: { ...access, enabled } });
   expect([plan(same).steps, plan({ ...same, unconfirmed: true }).steps]).toEqual([[], ['confirm']]);

@@ -61,7 +61,7 @@ it('installs and enrolls a new host, and leaves an existing member unchanged', (
   expect(plan([...member('aa'), 'etcd.active active'], { enrolled: true })).toEqual([]);
 });
 
-it('distinguishes a removed node from a member of another cluster with the same names', () => {
+it('re-enrolls a host that was removed from this cluster, but refuses a member of another cluster with the same names', () => {
   expect(plan(member('aa'))).toEqual(['token', 'answer']);
   expect(plan(member('bb'))).toBe('refused');
 });

@@ -46,11 +46,11 @@ it('upgrades to an installed etcd package before a settings change restarts the 
   ]);
 });
 
-it('has no stages for a cluster that matches the file', () => {
+it('plans nothing for a cluster that already matches the topology file', () => {
   expect(names({ hosts: [{ node: 'old', probe, steps: [] }] })).toEqual([]);
 });
 
-it('requires the cluster name only for a rebuild', () => {
+it('requires the cluster name as confirmation only if an address change rebuilds the cluster', () => {
   expect(plan(everything).confirmation.name).toBeUndefined();
   expect(plan({ readdress: { steps: ['rebuild'], isResumed: false } }).confirmation.name).toBe('c1');
 });

@@ -13,7 +13,7 @@ it.each([
   ['a/b/c', 2, 'a/b'],
   ['//a', 1, '/'],
   ['plain', 3, 'plain'],
-])('%s at depth %d is grouped under %s', (key, depth, group) => {
+])('the key %s at depth %d is grouped under the prefix %s', (key, depth, group) => {
   expect(text(groupOf(Buffer.from(key), depth))).toBe(group);
 });
 
@@ -23,7 +23,7 @@ it.each([
   ['/kubernetes.io/', 1],
   ['/kubernetes.io/pods', 2],
   ['a', 1],
-])('the prefix %j has %d segments', (prefix, segments) => {
+])('the key prefix %j has %d path segments', (prefix, segments) => {
   expect(segmentsIn(Buffer.from(prefix))).toBe(segments);
 });
 
@@ -48,7 +48,7 @@ it.each([
   [100, 10, { keys: 200, pauseMs: 10 }],
   [10, 5_000, { keys: 10, pauseMs: 1_000 }],
   [100, 30, { keys: 100, pauseMs: 30 }],
-])('after a batch of %d keys that took %d ms, the next batch uses %j', (keys, tookMs, pace) => {
+])('after a batch of %d keys that took %d ms, the next batch size and pause are %j', (keys, tookMs, pace) => {
   expect(paceAfter({ keys }, tookMs)).toEqual(pace);
 });
 

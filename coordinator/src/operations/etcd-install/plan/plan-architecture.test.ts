@@ -5,11 +5,11 @@ import { planArchitecture } from './plan-architecture.js';
 const hosts = (...architectures: string[]) =>
   architectures.map((architecture, at) => ({ node: `etcd${at}`, architecture }));
 
-it('accepts a file that every host can run', () => {
+it('accepts an etcd binary whose architecture matches every host', () => {
   expect(planArchitecture('arm64', hosts('arm64', 'arm64'))).toEqual([]);
 });
 
-it('names the archive to use if all hosts have another architecture', () => {
+it("suggests the matching etcd archive if the binary's architecture matches none of the hosts", () => {
   const advice = refusals.etcdForOtherMachine({ machine: 'amd64' });
   expect(planArchitecture('arm64', hosts('x64', 'x64'))).toMatchObject([
     { node: 'etcd0', ...advice },
@@ -17,7 +17,7 @@ it('names the archive to use if all hosts have another architecture', () => {
   ]);
 });
 
-it('refuses the hosts that differ in a mixed cluster, without suggesting another file', () => {
+it('in a mixed-architecture cluster, refuses the hosts that cannot run the binary, without suggesting another archive', () => {
   expect(planArchitecture('x64', hosts('x64', 'arm64', 'x64'))).toMatchObject([
     { node: 'etcd1', kind: 'refused', ...refusals.etcdForMixedHosts() },
   ]);

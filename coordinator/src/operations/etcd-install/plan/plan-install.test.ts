@@ -29,7 +29,7 @@ describe('a host without etcd', () => {
     expect(decideInstall('n', fromFile, bare())).toMatchObject({ kind: 'send', directory });
   });
 
-  it('is refused a package, with advice to use a file, if no package manager is usable', () => {
+  it('cannot install etcd from a package without a usable package manager, and the error suggests "from: file"', () => {
     const installation = bare({ installPackage: { kind: 'unavailable', why: 'systemd does not run here' } });
     expect(decideInstall('n', fromPackage, installation)).toMatchObject({
       kind: 'refused',
@@ -44,7 +44,7 @@ describe('a host with etcd installed', () => {
     expect(decideInstall('n', fromPackage, bare({ etcd: found }))).toMatchObject({ kind: 'present' });
   });
 
-  it('still gets the file, and the plan names the binary that it supersedes', () => {
+  it('still gets the etcd binary from a "from: file" source, and the plan names the binary that it supersedes', () => {
     const decision = decideInstall('n', fromFile, bare({ etcd: found }));
     expect(decision).toMatchObject({ kind: 'send', instead: '/usr/bin/etcd 3.4.23' });
     expect(describeDecision(decision)).toContain('instead of /usr/bin/etcd 3.4.23');
@@ -66,7 +66,7 @@ describe('a host with etcd installed', () => {
     });
   });
 
-  it('is refused a package if the existing binary is broken', () => {
+  it('cannot install etcd from a package if the existing binary does not run', () => {
     const etcd = { kind: 'broken', path: '/usr/bin/etcd', why: 'it does not run' } as const;
     expect(decideInstall('n', fromPackage, bare({ etcd }))).toMatchObject({
       kind: 'refused',
@@ -74,7 +74,7 @@ describe('a host with etcd installed', () => {
     });
   });
 
-  it('is refused a file if agent.yaml sets the etcd binary', () => {
+  it('cannot install etcd from a file if agent.yaml sets the path of the etcd binary', () => {
     expect(decideInstall('n', fromFile, bare({ etcd: found, directory: null }))).toMatchObject({
       kind: 'refused',
       why: expect.stringContaining('agent.yaml'),

@@ -186,7 +186,7 @@ it.each<[string, Partial<HostProbe>, RegExp, RegExp]>([
   });
 });
 
-it('reinstalls if a power cut left the program without an installed package', () => {
+it('reinstalls the agent if a power cut left a broken executable and no installed package', () => {
   expect(
     plan({
       status: { kind: 'failed', said: 'node: not found' },
@@ -214,7 +214,7 @@ describe("a host that runs another coordinator's member", () => {
     });
   });
 
-  it('is refused under another node name, or by a state directory that already has a cluster', () => {
+  it('is refused despite --replace-coordinator if its node name differs or this coordinator already has a cluster', () => {
     expect(plan(running('c', 'n1'), { replacesCoordinator: true }).kind).toBe('refuse');
     expect(plan(running('other'), { replacesCoordinator: true, bootstrapped: true }).kind).toBe('refuse');
   });

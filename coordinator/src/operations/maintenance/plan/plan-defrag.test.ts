@@ -16,11 +16,11 @@ const plan = (nodes: string[], yes: boolean) =>
 const refusal = (advice: object) =>
   expect.objectContaining({ parts: expect.objectContaining({ exit: 'refused', ...advice }) });
 
-it('skips a member that is down only with --yes', () => {
+it('defragmenting the cluster while a member is down requires --yes, and then skips that member', () => {
   expect(() => plan([], false)).toThrow(refusal(refusals.othersDown()));
   expect(plan([], true)).toEqual({ nodes: ['n0', 'n2'], skipped: ['n1'] });
 });
 
-it.each([true, false])('refuses a named member that is down without suggesting --yes (yes: %s)', (yes) => {
+it.each([true, false])('defragmenting an explicitly named member that is down is refused without suggesting --yes (--yes given: %s)', (yes) => {
   expect(() => plan(['n1', 'n2'], yes)).toThrow(refusal(refusals.onlyWhenHealthy()));
 });

@@ -124,7 +124,7 @@ it.each([
   ['3.4.23', false, 0],
   ['3.3.25', false, 0],
   ['what', false, 1],
-])('defragmenting etcd %s (force: %s) has %d blockers', (version, force, count) => {
+])('the version check for defragmenting etcd %s (force: %s) finds %d reasons to refuse', (version, force, count) => {
   expect(versionBlockers([member('etcd1', { version })], force)).toHaveLength(count);
 });
 
@@ -140,7 +140,7 @@ it.each<[string, Partial<MemberState>, number]>([
   ['is nearly full', { fileBytes: 1950 * mebibyte }, 1],
   ['does not report its quota', { quotaBytes: undefined }, 1],
   ['does not respond', { answers: false }, 1],
-])('NOSPACE disarm check for a member that %s (case %#)', (_name, change, count) => {
+])('disarming NOSPACE requires a member to be known to have space: a member that %s (case %#)', (_name, change, count) => {
   expect(noSpaceReasons([three[0]!, member('etcd1', change)])).toHaveLength(count);
 });
 
@@ -155,7 +155,7 @@ it.each<[string, number[], number, string[], RegExp]>([
   ['a member has returned with a full file', [100, 100, 2000], 2048, [], /^coordinator defrag etcd2$/],
   ['defragmentation did not help', [2000, 2000, 2000], 2048, ['etcd0'], /^coordinator quota set 4GiB /],
   ['a member has missed a larger quota', [100, 100, 2000], 4096, [], /^coordinator quota set 4294967296$/],
-])('the advice on NOSPACE fits the situation: %s', (_name, files, quota, defragmented, next) => {
+])('the advice for a NOSPACE alarm names the right command if %s', (_name, files, quota, defragmented, next) => {
   const members = files.map((size, at) => member(`etcd${at}`, { fileBytes: size * mebibyte }));
   expect(noSpaceRemedy(members, quota * mebibyte, defragmented)?.next).toMatch(next);
 });

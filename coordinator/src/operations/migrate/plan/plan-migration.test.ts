@@ -42,7 +42,7 @@ it.each([true, false])('the command suggested for a target with keys keeps --dry
   );
 });
 
-it('a newer patch release and, with --replace, a target with keys are accepted', () => {
+it('accepts a source on a newer patch release than the target, and a non-empty target with --replace', () => {
   expect(() =>
     requireMigratable({ ...source, version: version('3.5.30') }, { ...target, keys: 1 }, true),
   ).not.toThrow();
@@ -52,7 +52,7 @@ it.each([
   ['root lacks its role', [], '3.5.16', []],
   ['an agent has no client certificate', ['root'], '3.5.16', ['etcd1']],
   ["the target's etcd diverges with it", ['root'], '3.5.5', []],
-])('authentication is refused if %s', (_situation, roles, text, withoutCertificate) => {
+])('migrating a cluster with authentication enabled is refused if %s', (_situation, roles, text, withoutCertificate) => {
   const check = (enabled: boolean) => () =>
     requireAccess({ enabled, users: [{ name: 'root', roles }] }, version(text), withoutCertificate);
   expect(check(true)).toThrow(refused);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Failure } from '../../../base/failure.js';
 import { planFiles, previousExport, resolveOptions } from './plan-export.js';
 
-describe('planFiles', () => {
+describe('exporting monitoring files to an existing directory', () => {
   const plan = (onDisk: string, known: readonly string[], isLink = false) =>
     planFiles([{ name: 'f', text: '', digest: 'new', existing: { digest: onDisk, isLink } }], { f: known });
 
@@ -11,7 +11,7 @@ describe('planFiles', () => {
     expect(plan('old', interrupted.digests.f!).files[0]?.action).toBe('updated');
   });
 
-  it('keeps an edited file on every later run', () => {
+  it('never overwrites a file that the operator has edited, even on later runs', () => {
     const first = plan('mine', ['old']);
     expect(first.files[0]?.action).toBe('edited');
     expect(plan('mine', first.digests.f!).files[0]?.action).toBe('edited');
@@ -37,6 +37,6 @@ it.each([
   { docsUrl: 'wiki.example/etcd' },
   { docsUrl: 'https://wiki.example/#etcd' },
   { docsUrl: 'https://wiki.example/{{ $value }}' },
-])('rejects %j', (options) => {
+])('rejects the invalid export option %j', (options) => {
   expect(() => resolveOptions(options)).toThrow(Failure);
 });

@@ -44,7 +44,7 @@ function facts(nodes: readonly ObservedNode[], freeBytes = 2 ** 40): ReaddressFa
   };
 }
 
-it('a wiped node takes part, but is not a data source', () => {
+it('when the cluster is rebuilt at new addresses, a node without data is included but is not used as the data source', () => {
   expect(planReaddress(facts([node(0, 3, 'wiped'), stopped(1), stopped(2)]))).toMatchObject({
     nodes: ['etcd0', 'etcd1', 'etcd2'],
     sources: ['etcd1', 'etcd2'],
@@ -52,7 +52,7 @@ it('a wiped node takes part, but is not a data source', () => {
   });
 });
 
-it('an unreachable node that keeps its address is left out', () => {
+it('when the cluster is rebuilt at new addresses, an unreachable node whose address is unchanged is left out', () => {
   expect(planReaddress(facts([stopped(0), stopped(1), silentNode(2)])).nodes).toEqual(['etcd0', 'etcd1']);
 });
 
@@ -69,6 +69,6 @@ it.each<[string, ReaddressFacts]>([
       installed: new Map(['3.4.23', '3.5.30'].map((text, at) => [`etcd${at}`, parseEtcdVersion(text)!])),
     },
   ],
-])('refuses with "%s"', (message, given) => {
+])('an unsafe rebuild at new addresses is refused with a message that contains "%s"', (message, given) => {
   expect(() => planReaddress(given)).toThrow(message);
 });

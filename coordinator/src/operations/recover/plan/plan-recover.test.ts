@@ -107,7 +107,7 @@ describe('a recovery is refused', () => {
   });
 });
 
-it('a re-enrolled host without a spec can be excluded with --give-up', () => {
+it('a re-enrolled host that has no member configuration yet can be excluded from a recovery with --give-up', () => {
   const fresh = node(1, 3, 'wiped');
   if (fresh.kind !== 'reported') expect.unreachable();
   const enrolled = { ...fresh, report: { ...fresh.report, spec: { kind: 'none' as const } } };
@@ -133,7 +133,7 @@ describe('a disk that was rolled back', () => {
   });
 });
 
-describe('the recommended survivor', () => {
+describe('the surviving member that is recommended as the recovery source', () => {
   it('has the highest commit index, even if another log is longer', () => {
     const plan = recovery(
       situation([
@@ -176,7 +176,7 @@ describe('a confirmed recovery plan', () => {
   const of = (first: Disk, second: Disk, from?: string) =>
     recovery(situation([node(0, 5, first), node(1, 5, second), ...wiped], { from }));
 
-  it('stays valid on a tie, but not if another survivor is ahead or the chosen one falls back', () => {
+  it('stays valid if another member ties with the chosen one, but not if another gets ahead or the chosen one loses entries', () => {
     const before = of({}, { etcd: 'stopped' });
     expect(isStillValid(before, of({ etcd: 'stopped' }, {}, 'etcd0'), false)).toBe(true);
     const further = of({}, { committed: 101 }, 'etcd0');
@@ -232,7 +232,7 @@ describe('for any combination of disks', () => {
     maxLength: 5,
   });
 
-  it('recovery picks the highest commit index, spares an intact majority and never overstates what is kept', () => {
+  it('recovery picks the highest commit index, never runs if a majority is intact, and never overstates which writes are kept', () => {
     fc.assert(
       fc.property(kinds, (all) => {
         const nodes = all.map((each, at) =>

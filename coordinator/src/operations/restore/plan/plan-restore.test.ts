@@ -41,7 +41,7 @@ function refuses(of: RestoreFacts): string {
 }
 
 describe('a restore', () => {
-  it('over the quota is refused while the quota can be raised, and warns otherwise', () => {
+  it('of a snapshot larger than the quota is refused if the quota can be raised first, and otherwise only warns', () => {
     expect(refuses(replaced(linked('etcd2'), { quotaBytes: GiB }))).toContain('quota set 2GiB');
     expect(restores(facts({ quotaBytes: GiB })).warnings.join()).toContain('quota set 2GiB');
   });
@@ -55,7 +55,7 @@ describe('a restore', () => {
     ]);
   });
 
-  it('suggests recover only if a majority has data but is not responding', () => {
+  it('suggests the recover command instead if a majority still has data but too few members respond', () => {
     const down = linked('etcd1', { revision: undefined });
     const warns = (...nodes: NodeFacts[]) => restores(facts({ nodes })).warnings.join();
     const wiped = linked('etcd2', { revision: undefined, data: { kind: 'none' } });
@@ -73,7 +73,7 @@ describe('a restore', () => {
     expect(plan.warnings.join()).toMatch(/2-member cluster cannot tolerate/);
   });
 
-  it('warns that an excluded majority may keep acknowledging writes', () => {
+  it('warns that nodes excluded with --without may keep acknowledging writes if they form a majority', () => {
     const plan = restores(facts({ without: ['etcd1', 'etcd2'] }));
     expect(plan.warnings.join()).toMatch(/form a majority: .*may keep acknowledging writes/);
     expect(refuses(facts({ without: ['etcd0', 'etcd1', 'etcd2'] }))).toContain(
@@ -112,7 +112,7 @@ describe('a restore', () => {
     expect(restores(facts({ snapshot, allowNoChecksum: true })).nodes).toHaveLength(3);
   });
 
-  it("raises the revision above every member's, or warns which clients to stop if it goes back", () => {
+  it("raises the revision above every member's or, if the revision will decrease, warns which clients to stop", () => {
     const snapshot = { ...facts().snapshot, isKubernetes: true };
     const raised = restores(facts());
     expect(raised).toMatchObject({ bumpRevision: 1_000_000_020, goesBack: false });

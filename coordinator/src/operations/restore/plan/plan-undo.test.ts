@@ -32,7 +32,7 @@ describe('undoing a restore', () => {
     expect(plan.kind === 'undo' && plan.losses).toHaveLength(3);
   });
 
-  it('counts a node that missed the restore and still has the previous data', () => {
+  it('also uses a node that missed the restore and still has the previous data', () => {
     const away = node('etcd2', { quarantined: null, data: former });
     expect(planUndo(facts([...allNodes.slice(0, 2), away]))).toMatchObject({ dataNodes: names });
   });
@@ -74,7 +74,7 @@ describe('undoing a restore', () => {
   describe('keeping revisions monotonic', () => {
     const logged = ['7', '9', '8'].map((index, at) => node(names[at]!, { log: { term: '2', index } }));
 
-    it('restores the data with the most recent log and raises its revision', () => {
+    it('restores from the pre-restore data with the most recent raft log, and raises its revision', () => {
       const plan = planUndo(facts(logged));
       expect(plan).toMatchObject({ source: 'etcd1', goesBack: false });
       expect(plan.kind === 'undo' && plan.steps.join()).toMatch(/raise the revision/);
@@ -90,7 +90,7 @@ describe('undoing a restore', () => {
       expect(planUndo(facts(nodes, change))).toMatchObject({ source: undefined, goesBack: true });
     });
 
-    it('never reuses data that lists the members at old addresses, and restores from it instead', () => {
+    it('after an address change, restores from the previous data instead of moving it back, because it lists the old addresses', () => {
       expect(planUndo(facts(logged, { moved: true, canBump: false }))).toMatchObject({
         source: 'etcd1',
         goesBack: true,
@@ -98,7 +98,7 @@ describe('undoing a restore', () => {
       expect(planUndo(facts(allNodes, { moved: true })).kind).toBe('refuse');
     });
 
-    it('returns the data unchanged if the restored cluster has never served requests', () => {
+    it('moves the previous data back without a revision bump if the restored cluster has never served requests', () => {
       const half = [...logged.slice(0, 2), node('etcd2', { quarantined: null, data: former })];
       expect(planUndo(facts(half, { unfinished: true }))).toMatchObject({
         source: undefined,

@@ -20,7 +20,7 @@ describe('revisions across restores', () => {
     expect(revisionsNow(['1437'], remembered, 1).highest).toBe(String(3 * billion));
   });
 
-  it("the last restore's bump is respected even if no member reports a revision", () => {
+  it("if no member reports a revision, the next restore still continues above the previous restore's revision bump", () => {
     const first = revisionsAfter(revisionsNow(['1437'], undefined, 0), '1400', billion);
     const { highest } = revisionsNow([], first, 1);
     // Clients have seen a few thousand writes since that restore.

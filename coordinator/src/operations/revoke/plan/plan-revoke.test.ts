@@ -38,20 +38,20 @@ it.each([
   ['abcdef', 'usage'],
   ['faca', 'usage'],
   ['', 'usage'],
-])('%j selects %j', (which, expected) => expect(plan(which)).toEqual(expected));
+])('revoking by the name or serial number %j yields the serial numbers or error %j', (which, expected) => expect(plan(which)).toEqual(expected));
 
-it('refuses a serial number that the cluster or another application needs', () => {
+it('refuses to revoke a serial number that the cluster or another application still needs', () => {
   expect(plan('operator', { needed: ['1000'] })).toBe('refused');
   expect(plan(undefined, { needed: ['0a'] })).toBe('refused');
   for (const other of [issued('other', '1000'), issued('other', '1001', ['1000'])])
     expect(plan('operator', { applications: [...applications, other] })).toBe('refused');
 });
 
-it('refuses if an agent cannot accept the list', () => {
+it('refuses to revoke a certificate if an agent cannot accept the revocation list', () => {
   expect(plan('app', { outdated: { nodes: ['n0'], why: 'imported' } })).toBe('refused');
 });
 
-it('revokes a monitor certificate even if etcd ignores client certificates', () => {
+it('revokes a monitoring certificate even if etcd ignores client certificates', () => {
   const monitor = { ...issued('monitor/app', '0b'), isMonitor: true };
   const facts = { applications: [...applications, monitor], areIgnored: true };
   expect([plan('monitor/app', facts), plan('app', facts)]).toEqual([['0b'], 'refused']);

@@ -19,7 +19,7 @@ it.each([
   ['a member that started after the read', false, {}, { healthy: false }, false],
   ['a member that caught up during the read', false, {}, { appliedIndex: '10' }, false],
   ['an election during the read', false, { isLeader: false }, {}, false],
-])('an observation of %s is settled: %s', (_, expected, leader, follower, isDown) => {
+])('a cluster observation with %s is consistent enough to plan restarts from: %s', (_, expected, leader, follower, isDown) => {
   const members = [
     { ...member, isLeader: true, ...leader },
     { ...member, node: 'b', ...follower },

@@ -11,17 +11,17 @@ test.each([
   [3, [1]],
   [4, []],
   [5, []],
-])('--keep %i prunes days %j, but never the verified file or a newer one', (keep, days) => {
+])('with five daily downloads, --keep %i deletes those of days %j, but never the one just verified or a newer one', (keep, days) => {
   const names = [3, 5, 1, 4, 2].map((day) => fetched(day));
   expect(fetchedToPrune(names, ours, fetched(4), keep)).toEqual(days.map((day) => fetched(day)));
 });
 
-test('manual snapshots, renamed copies and files of another cluster with the same name are kept', () => {
+test('pruning downloaded snapshots keeps manual snapshots, renamed copies and files of another cluster with the same name', () => {
   const others = [saved(1), fetched(1, theirs), `keep-${fetched(1)}`, `${fetched(1)}.damaged-1`, 'notes'];
   expect(fetchedToPrune([...others, fetched(4)], ours, fetched(4), 1)).toEqual([]);
 });
 
-test("only this cluster's partial files are removed", () => {
+test("only this cluster's partial downloads are removed", () => {
   const partial = partialName(fetched(2), 'a1');
   const names = [fetched(1), partial, partialName(fetched(2, theirs), 'a1'), `.${saved(2)}.part`];
   expect(partialFiles(names, ours)).toEqual([partial]);

@@ -8,7 +8,7 @@ const snapshot = (day: number, complete = true) => ({
 });
 const listed = [snapshot(4, false), snapshot(3), snapshot(2, false), snapshot(1)];
 
-test('latest and the suggested previous snapshot skip incomplete uploads', () => {
+test('selecting the latest snapshot in the bucket, and the one before it as a fallback, skips incomplete uploads', () => {
   expect(selectRemote(listed, 'latest')).toEqual({
     snapshot: listed[1],
     previous: listed[3],
@@ -17,7 +17,7 @@ test('latest and the suggested previous snapshot skip incomplete uploads', () =>
   expect(selectRemote([snapshot(4, false)], 'latest')).toBeUndefined();
 });
 
-test('a name never selects another snapshot', () => {
+test('a snapshot name selects only an exact match, even if that upload is incomplete', () => {
   expect(selectRemote(listed, 'day4')).toEqual({ snapshot: listed[0], previous: listed[1], skipped: [] });
   expect(selectRemote(listed, 'day')).toBeUndefined();
 });
@@ -28,7 +28,7 @@ test.each([
   ['prod', undefined, false],
   ['prod', 'unknown', true],
   ['test', 'current', true],
-])('cluster %s with incarnation %s is another cluster: %s', (cluster, incarnationId, other) => {
+])("a snapshot with the cluster name %s and incarnation ID \"%s\" is treated as another cluster's: %s", (cluster, incarnationId, other) => {
   const ours = { name: 'prod', incarnationIds: ['current', 'before a restore'] };
   expect(isFromOtherCluster({ cluster, incarnationId }, ours)).toBe(other);
 });

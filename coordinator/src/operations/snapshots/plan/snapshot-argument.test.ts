@@ -13,6 +13,6 @@ test.each([
   [`s3:${remote}.db.age`, { kind: 'bucket', name: remote }],
   ['./s3:latest', { kind: 'file' }],
   ['backup/a.snapshot.db', { kind: 'file' }],
-])('in a cluster with a node called s3, %s is %j', (argument, parsed) => {
+])('in a cluster with a node called s3, the snapshot argument %s is parsed as %j', (argument, parsed) => {
   expect(parseSnapshotArgument(argument, ['s1', 's3'])).toEqual(parsed);
 });

@@ -14,7 +14,7 @@ const spec = (mode: string, ...names: string[]) =>
     agents: names.map((name) => ({ name })),
   }) as MemberSpec;
 
-test('a refresh follows an adoption that another copy of the state directory has continued or finished', () => {
+test('refreshing a stale state directory picks up the adoption progress made from another copy of it', () => {
   expect(openAdoption(stored, spec('watch', 'n0', 'n1'), ['taken', 'taken', 'none'])).toMatchObject({
     stage: 'taking',
     taken: ['n0', 'n1'],
@@ -24,7 +24,7 @@ test('a refresh follows an adoption that another copy of the state directory has
   expect(openAdoption(stored, all, ['finished', 'finished', 'taken'])).toBeUndefined();
 });
 
-test('a state directory from before an unfinished adoption is not refreshed', () => {
+test('refreshing a state directory is refused if it predates an adoption that is still unfinished', () => {
   expect(() => openAdoption(undefined, spec('watch', 'n0'), ['taken', 'none'])).toThrow(
     expect.objectContaining({ parts: expect.objectContaining({ exit: 'refused' }) }),
   );

@@ -57,13 +57,13 @@ test.each([
   ['settings', `${threeNodes}etcd: { electionTimeout: 5000, options: { ETCD_MAX_TXN_OPS: 256 } }`],
   ['policies', `${threeNodes}healing: { mode: watch, hang: 90s }\nsnapshots: { every: 6h }`],
   ['the node list', threeNodes.replace(/.*n1.*\n/, '')],
-])('a change to %s is refreshed in both directions', (_, other) => {
+])('refreshing a stale topology from the agents picks up a change to %s, and its reversal', (_, other) => {
   expect(refreshed(`# kept\n${threeNodes}`, other).text).toMatch(/^# kept.*n0\.example/s);
   expect(refreshed(other, threeNodes).record.rollout).toBeUndefined();
   expect(refreshed(other, other).text).toBe(other);
 });
 
-test('settings of an unfinished apply become its rollout, even on most nodes', () => {
+test('a refresh records the settings of an unfinished apply as in progress, not in the topology, even if most nodes have them', () => {
   const settings = { heartbeatInterval: 500, electionTimeout: 5_000 };
   const rollout = ['n0', 'n1'].map((node) => ({ node, settings }));
   expect(refreshed(threeNodes, threeNodes, { rollout })).toMatchObject({

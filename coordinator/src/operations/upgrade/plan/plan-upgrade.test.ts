@@ -85,7 +85,7 @@ it.each([
   ['3.5.36 3.4.23! 3.4.23', '3.5.36', 'snapshot start restart record'],
   ['3.4.23 3.5.36! 3.4.23', '3.4.23', 'snapshot start record'],
   ['3.6.17', '3.6.17', ''],
-])('from %s to %s the steps are: %s', (from, to, steps) => {
+])('changing etcd from %s to %s has the steps: %s', (from, to, steps) => {
   expect(kinds({ ...cluster(from, to), agentLevels: previousAgents })).toBe(steps);
 });
 
@@ -117,7 +117,7 @@ it.each<[string, string, string, Partial<MemberFacts>?]>([
   ['3.5.36', '3.6.17', 'database is wrong', stored(listed.map((row) => ({ ...row, role: 'learner' })))],
   ['3.5.36', '3.6.17', 'database is wrong', stored(listed.map((row) => ({ ...row, peerURLs: ['old'] })))],
   ['3.5.36', '3.6.17', 'database is wrong', stored([...listed, { ...listed[0], id: 'ff' }])],
-])('from %s to %s is refused: %s', (from, to, why, change = {}) => {
+])('changing etcd from %s to %s is refused with a message that contains "%s"', (from, to, why, change = {}) => {
   expect(refusal(cluster(from, to, change))).toContain(why);
 });
 
@@ -133,18 +133,18 @@ it.each([
   ['3.4.23', '3.5.36', true],
   ['3.5.16', '3.5.36', false],
   ['3.5.36', '3.6.17', false],
-])('from %s to %s is marked irreversible: %s', (from, to, marked) => {
+])('upgrading etcd from %s to %s is marked irreversible: %s', (from, to, marked) => {
   const facts = cluster(from, to);
   const steps = planUpgrade(facts, undefined).steps.map((step) => describeStep(step, facts.target));
   expect(steps.join().includes('IRREVERSIBLE')).toBe(marked);
 });
 
-it.each([3, null])('shortens a log with %s v2 requests before etcd 3.6 reads it', (v2Requests) => {
+it.each([3, null])('an upgrade to etcd 3.6 first shortens raft logs that may contain v2 requests (count: %s)', (v2Requests) => {
   expect(kinds(cluster('3.5.36', '3.6.17', { v2Requests }))).toContain('shortenLogs');
   expect(kinds(cluster('3.6.17', '3.7.4', { v2Requests }))).not.toContain('shortenLogs');
 });
 
-it('refuses a renamed option only if an agent cannot translate it', () => {
+it('an upgrade is refused for an option that the new etcd has renamed only if an agent is too old to translate it', () => {
   const facts = {
     ...cluster('3.5.36', '3.6.17'),
     options: { ETCD_EXPERIMENTAL_COMPACT_HASH_CHECK_ENABLED: 'true' },
@@ -161,18 +161,18 @@ it('refuses a renamed option only if an agent cannot translate it', () => {
   );
 });
 
-describe('from 3.4 to 3.5', () => {
-  it('authentication blocks a release that diverges with it', () => {
+describe('upgrading etcd from 3.4 to 3.5', () => {
+  it('with authentication enabled, refuses 3.5.5, whose data can become inconsistent', () => {
     expect(refusal({ ...cluster('3.5.4', '3.5.5'), authEnabled: true })).toContain('becomes inconsistent');
     expect(kinds(cluster('3.5.4', '3.5.5'))).toContain('restart');
   });
 
-  it.each([true, undefined])('authentication (%s) blocks the start, but not the end', (authEnabled) => {
+  it.each([true, undefined])('cannot begin if authentication is enabled or unknown (%s), but can continue once a member is upgraded', (authEnabled) => {
     expect(refusal({ ...cluster('3.4.23', '3.5.36'), authEnabled })).toContain('auth disable');
     expect(kinds({ ...cluster('3.5.36 3.4.23 3.4.23', '3.5.36'), authEnabled })).toContain('restart');
   });
 
-  it('crashing members move forward without a quorum, if their agents can do that', () => {
+  it('without a quorum, starts the members that are down on the new version, unless their agents are too old', () => {
     const facts = cluster('3.5.36 3.4.23! 3.4.23!', '3.5.36');
     expect(planUpgrade(facts, undefined).steps[0]).toEqual({
       kind: 'start',
@@ -187,13 +187,13 @@ describe('from 3.4 to 3.5', () => {
   });
 });
 
-describe('an interrupted run', () => {
+describe('an interrupted upgrade or downgrade', () => {
   it('continues with the remaining members and keeps its snapshot', () => {
     const facts = { ...cluster('3.6.17 3.5.36 3.5.36', '3.6.17', { freeBytes: 0 }), snapshotExists: true };
     expect(planUpgrade(facts, undefined).steps[0]).toMatchObject({ kind: 'restart', nodes: ['n1', 'n2'] });
   });
 
-  it('is cleaned up even if no member is left', () => {
+  it('cancels a leftover downgrade or records the new version, even if no member still needs a restart', () => {
     expect(kinds({ ...cluster('3.7.4', '3.7.4'), downgradeTarget: '3.6' })).toBe('cancelDowngrade');
     expect(kinds({ ...cluster('3.7.4', '3.7.4'), recorded: '3.6.17' })).toBe('record');
   });

@@ -40,7 +40,7 @@ test('only certificates in the last third of their lifetime are renewed', () => 
   expect(planRenewal(facts({ nodes }), false, now)).toEqual({ ...nothing, members: ['n1'], agents: ['n2'] });
 });
 
-test('an expiring CA is renewed along with a certificate that it signs, and sent to every node', () => {
+test('an expiring CA is renewed only once a certificate that it signs is due, and is then sent to every node', () => {
   const etcd = { life: life(365, 100), known, signsForMs: 365 * dayMs };
   const nodes = ['n1', 'n2'].map((name) => node(name, { authorities: { etcd: ca('present', 365, 100) } }));
   const changed = { authorities: { ...authorities, etcd }, nodes };
@@ -66,7 +66,7 @@ test('a node that missed a CA renewal is updated, and a node that reports no CA 
   expect(nodesAhead(facts({ nodes }))).toEqual([]);
 });
 
-test('a member is included if its running etcd was started with a CA that has since expired', () => {
+test('a renewal includes a member whose running etcd was started with a CA that has since expired', () => {
   const nodes = [node('n1', { inUse: [life(365, 0)] }), node('n2', { inUse: [life(365, 1)] })];
   expect(planRenewal(facts({ nodes }), false, now)).toEqual({ ...nothing, members: ['n1'] });
 });
