@@ -22,7 +22,7 @@ test.each<[RunningEtcd['files'][number]['role'], string, string, string[]]>([
   ['environment', '/etc/etcd.env', '# GOGC=1\nGODEBUG="a=1,b=2"\nSECRET=x\n', ['GODEBUG=a=1,b=2']],
   ['manifest', '/etc/etcd.yaml', 'env:\n- name: GOMEMLIMIT\n  value: "2GiB"\n', ['GOMEMLIMIT=2GiB']],
 ])(
-  'warns about the Go runtime variables that a takeover drops from %s %s',
+  'adopting an existing etcd warns about any Go runtime variables that would be lost from its %s file %s',
   async (role, path, text, lost) => {
     const warnings = await goRuntimeWarnings(
       { readText: async () => text },

@@ -85,7 +85,7 @@ async function expectPreviousAfterBoot(fake: FakeHost, original: Record<string, 
   expect((await adoptionOf(fake).status()).stage).toBe('none');
 }
 
-describe.each(Object.entries(layouts))('%s', (_name, layout: Layout) => {
+describe.each(Object.entries(layouts))("the agent's takeover of an existing etcd that runs as %s", (_name, layout: Layout) => {
   test('a power cut at any step of a takeover restores the previous etcd', async () => {
     let changes = 0;
     for (; ; changes++) {
@@ -109,7 +109,7 @@ describe.each(Object.entries(layouts))('%s', (_name, layout: Layout) => {
     }
   });
 
-  test('after a takeover, only the agent starts etcd, on the same WAL', async () => {
+  test('after a takeover, etcd runs on the same WAL and is started only by the agent, even after a reboot', async () => {
     const fake = fakeHost(layout);
     await take(fake);
     expect(fake.running).toBe('agent');
@@ -125,14 +125,14 @@ describe.each(Object.entries(layouts))('%s', (_name, layout: Layout) => {
   });
 });
 
-test('only drop-ins that set etcd options are moved aside', async () => {
+test('a takeover of an existing etcd moves aside only the systemd drop-ins that set etcd options', async () => {
   const fake = fakeHost(layouts['etcd.service with a YAML etcd.conf and drop-ins']);
   await take(fake);
   const names = await fake.agent().host.files.list(fake.path(`${units}/etcd.service.d`));
   expect(names.filter((name) => !name.includes('etcd-agent'))).toEqual(['priority.conf']);
 });
 
-test('a unit that an older agent only blocked is masked at startup, and undo removes the mask', async () => {
+test("if an older agent's takeover left the previous etcd unit unmasked, the agent masks it at startup and an undo unmasks it", async () => {
   const fake = fakeHost(layouts['another unit with a separate WAL, next to a masked etcd.service']);
   const original = fake.footprint();
   await take(fake);
@@ -150,7 +150,7 @@ test('a unit that an older agent only blocked is masked at startup, and undo rem
   expect([fake.running, fake.footprint()]).toEqual(['previous', original]);
 });
 
-test('undo is refused without a WAL, and leaves the agent in control', async () => {
+test('undoing a takeover is refused if the WAL is missing, and the agent keeps managing etcd', async () => {
   const fake = fakeHost(layouts['a static pod']);
   await take(fake);
   rmSync(fake.walDir, { recursive: true });
@@ -159,7 +159,7 @@ test('undo is refused without a WAL, and leaves the agent in control', async () 
   expect(fake.boot()).toBe(false);
 });
 
-test('undo is refused after a repair has replaced a separate WAL', async () => {
+test('undoing a takeover is refused if a repair has since replaced the WAL on its separate disk', async () => {
   const fake = fakeHost(layouts['another unit with a separate WAL, next to a masked etcd.service']);
   await take(fake);
   const { files } = fake.agent().host;
@@ -168,7 +168,7 @@ test('undo is refused after a repair has replaced a separate WAL', async () => {
   await expect(adoptionOf(fake).undo(loops)).rejects.toMatchObject({ kind: 'refused' });
 });
 
-test('the previous etcd stays blocked until the disk with its WAL is mounted', async () => {
+test('after an interrupted undo of a takeover, the previous etcd does not start until its WAL disk is mounted', async () => {
   const fake = fakeHost(layouts['another unit with a separate WAL, next to a masked etcd.service']);
   const original = fake.footprint();
   await take(fake);
@@ -181,7 +181,7 @@ test('the previous etcd stays blocked until the disk with its WAL is mounted', a
   await expectPreviousAfterBoot(fake, original);
 });
 
-test('finish removes a manifest that reappeared, keeps the backup and disables undo', async () => {
+test('finishing a takeover moves a static pod manifest that reappeared to the backup, and the takeover can no longer be undone', async () => {
   const fake = fakeHost(layouts['a static pod']);
   await take(fake);
   fake.boot();

@@ -63,7 +63,7 @@ describe('readExistingTls', () => {
     expect(tls.caKeys).toEqual([{ path: join(dir, 'ca.key'), publicKeySha256 }]);
   });
 
-  it('accepts a certificate without key usages only if it is an existing certificate', () => {
+  it('accepts a certificate without key usages only if the adopted etcd was already using it', () => {
     const input = {
       leaf: read('sec1.crt'),
       authority: read('ca.crt'),

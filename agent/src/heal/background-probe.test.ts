@@ -18,7 +18,7 @@ function world() {
   return { admin, probes, probe, woken: () => woken };
 }
 
-test('no background probe is sent if etcd responded to the previous poll', async () => {
+test("no background probe is sent if etcd responded to the agent's previous poll", async () => {
   const { admin, probes, probe } = world();
   expect(await probe.silence(admin)).toBeUndefined();
   probe.note('no answer');
@@ -27,7 +27,7 @@ test('no background probe is sent if etcd responded to the previous poll', async
   expect(probes).toHaveLength(0);
 });
 
-test('an unresponsive etcd delays polls only briefly, and its response wakes the healer', async () => {
+test('an unresponsive etcd is probed in the background without blocking polls, and its response wakes the healing loop', async () => {
   const { admin, probes, probe, woken } = world();
   probe.note('no answer');
   expect(await probe.silence(admin)).toBe('no answer');
@@ -42,7 +42,7 @@ test('an unresponsive etcd delays polls only briefly, and its response wakes the
   expect(woken()).toBe(1);
 });
 
-test('a permission error counts as a response', async () => {
+test('etcd counts as responsive if it answers the background probe with a permission error', async () => {
   const { admin, probes, probe } = world();
   probe.note('no answer');
   const silence = probe.silence(admin);

@@ -58,7 +58,7 @@ it('reports a lock held by another node as busy, and lets its owner reacquire it
   expect(await lock('etcd1', async () => {})).toEqual({ kind: 'done' });
 });
 
-it('runs the action unlocked during an alarm, and does not run it if etcd times out', async () => {
+it('runs the action without the lock if an etcd alarm blocks locking, but not if the lock request times out', async () => {
   refusal = new EtcdError('alarmed', 'https://a', 'no space');
   expect(await lock('etcd0', async (isLocked) => expect(isLocked).toBe(false))).toEqual({ kind: 'done' });
   refusal = new EtcdError('deadline', 'https://a', 'no answer');

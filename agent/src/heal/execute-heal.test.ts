@@ -14,7 +14,7 @@ const walHeader = Buffer.from(
 );
 const walMemberId = 'd622127685879b3c' as MemberId;
 
-test('removeReceived deletes data only if the member ID matches, and keeps quarantined data', async () => {
+test('the data that a joining member received is deleted only if the member ID matches, and quarantined data is kept', async () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'execute-heal-'));
   onTestFinished(() => rmSync(dataDir, { recursive: true }));
   const at = (...names: string[]) => join(dataDir, ...names);

@@ -10,7 +10,7 @@ import type { HealStepContext } from './step-context.js';
 it.each([
   ['deadline', { failed: true, setbacks: 1 }],
   ['notLeader', undefined],
-] as const)('a leadership transfer starts the backoff only if it timed out (%s)', async (kind, expected) => {
+] as const)('a failed leadership transfer delays the next defragmentation attempt only if it timed out (error: %s)', async (kind, expected) => {
   const error = new EtcdError(kind, 'https://127.0.0.1:2379', 'failed');
   const facts = { members: [{ node: 'etcd2', revision: '9', fileBytes: 1 }] } as unknown as MaintenanceFacts;
   const act = {

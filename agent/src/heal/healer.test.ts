@@ -64,7 +64,7 @@ async function firstPollMs(disconnects: boolean): Promise<number> {
   return atMs;
 }
 
-test('healing starts 500 ms after the bootstrap coordinator disconnects, or after 10 s if it never does', async () => {
+test('healing starts 500 ms after the coordinator that bootstrapped the node disconnects, or after 10 s if it stays connected', async () => {
   expect(await firstPollMs(true)).toBe(500);
   expect(await firstPollMs(false)).toBe(10_000);
 });

@@ -39,7 +39,7 @@ function fakeComparison(hashes: readonly string[], watchedMs = 100_000) {
 }
 const settled = () => new Promise((resolve) => setTimeout(resolve, 20));
 
-test('no other member is queried if the first pair has equal hashes', async () => {
+test('if the first two members compared have equal key hashes, no other member is queried', async () => {
   const { poll, hashCalls } = fakeComparison(['aaa']);
   poll();
   await settled();
@@ -47,14 +47,14 @@ test('no other member is queried if the first pair has equal hashes', async () =
   expect(hashCalls).toEqual([1, 0, 1]);
 });
 
-test('an agent restart does not trigger a comparison of members that were already running', async () => {
+test('an agent restart does not trigger a key hash comparison of members that were already running', async () => {
   const { poll, hashCalls } = fakeComparison(['aaa'], 5_000);
   poll();
   await settled();
   expect(hashCalls).toEqual([0, 0, 0]);
 });
 
-test('a mismatch in the pair triggers two full comparisons, which identify the divergent member', async () => {
+test("if two members' key hashes differ, all members are compared twice to identify the divergent one", async () => {
   const { poll } = fakeComparison(['aab', 'aab', 'aab']);
   poll();
   await vi.waitFor(() => expect(poll()).toEqual({ kind: 'differ', others: [id(2)], agreeing: 2 }), 60_000);
@@ -62,7 +62,7 @@ test('a mismatch in the pair triggers two full comparisons, which identify the d
   expect(poll({ cluster: cluster([0, 1, 3], [0, 1, 3]) })).toEqual({ kind: 'notAsked' });
 });
 
-test('a mismatch that disappears in the second comparison is not reported', async () => {
+test('a key hash mismatch is not reported if it disappears when all members are compared a second time', async () => {
   const { poll, hashCalls } = fakeComparison(['aab', 'aab', 'aaa']);
   poll();
   await settled();

@@ -26,7 +26,7 @@ test('corruption exits are counted from zero after a repair, even if the error m
   expect(await exitFacts(hostWith(again), previousTail)).toMatchObject({ corruptInARow: 2, code: 'walCrc' });
 });
 
-test('unrecognized errors and corruption count as unexplained exits, and a full disk resets the count', async () => {
+test('the count of unexplained etcd exits includes unrecognized errors and corruption, and an exit for a full disk resets it', async () => {
   const unknown = damaged(20).replace('walpb: crc mismatch', 'runtime error: index out of range');
   expect(await exitFacts(hostWith(damaged(10) + unknown + damaged(30)), '')).toMatchObject({
     corruptInARow: 1,
@@ -40,7 +40,7 @@ test('unrecognized errors and corruption count as unexplained exits, and a full 
   });
 });
 
-test('all exits are counted if the previous log tail is no longer in the log', async () => {
+test('all etcd exits in the log are counted if the log lines saved at the last repair are no longer in it', async () => {
   const previousTail = await tailOfLog(hostWith(damaged(10)));
   expect(await exitFacts(hostWith(damaged(20)), previousTail)).toMatchObject({ corruptInARow: 1 });
   expect(await tailOfLog(hostWith('panic: somewhere\n'))).toBe('');

@@ -14,7 +14,7 @@ function clusterOf(...ids: MemberId[]) {
   return { members, endpoints };
 }
 
-test('a node acquires the lock through another voter, or through its own if it is the only voter', () => {
+test('an agent acquires the cluster lock through another voter, or through the local member if that is the only voter', () => {
   const two = clusterOf(own, other);
   expect(votersForLock(two.endpoints, two.members, own)).toEqual([other]);
   const one = clusterOf(own);

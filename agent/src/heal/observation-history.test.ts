@@ -31,7 +31,7 @@ function addObservation(observationHistory: ObservationHistory, seen: Observatio
   observationHistory.add(seen, nowMs, nowMs);
 }
 
-it("a condition's duration starts at its first observation, or at an earlier known start time", () => {
+it('the duration of a condition, such as an unresponsive etcd, counts from its first observation or a known earlier start', () => {
   const observationHistory = new ObservationHistory([]);
   observationHistory.durations([], 2_000);
   expect(observationHistory.durations(['silent', 'removed'], 5_000, { silent: 3_000 })).toEqual({
@@ -42,14 +42,14 @@ it("a condition's duration starts at its first observation, or at an earlier kno
   expect(observationHistory.durations([], 7_000, { silent: 6_500 })).toEqual({});
 });
 
-it("a condition's duration starts from zero if the agent stalled during the poll", () => {
+it('the time that the agent itself stalled during a poll does not count toward how long etcd has been unresponsive', () => {
   const observationHistory = new ObservationHistory([]);
   observationHistory.durations([], 2_000);
   expect(observationHistory.durations(['silent'], 62_000, { silent: 3_000 })).toEqual({ silent: 1 });
 });
 
-describe('a raft log position', () => {
-  it('is recorded only after a later read through the member succeeds', () => {
+describe("a member's raft term and index, which the agent records to detect a rolled-back disk,", () => {
+  it('are recorded only after a later read through the member succeeds', () => {
     const observationHistory = new ObservationHistory([]);
     addObservation(observationHistory, observation(5), 0);
     expect(observationHistory.positions()).toEqual([]);
@@ -59,21 +59,21 @@ describe('a raft log position', () => {
     expect(observationHistory.positions()).toEqual([{ memberId, term: '2', index: '9' }]);
   });
 
-  it('is not recorded if the member has since lost it', () => {
+  it('are not recorded if the member later reports a lower index', () => {
     const observationHistory = new ObservationHistory([]);
     addObservation(observationHistory, observation(9), 0);
     addObservation(observationHistory, observation(8), 2_000);
     expect(observationHistory.positions()).toEqual([]);
   });
 
-  it('is not recorded for an unreachable member, which may not have persisted it', () => {
+  it('are not recorded if the member becomes unreachable, because it may not have persisted those entries', () => {
     const observationHistory = new ObservationHistory([]);
     addObservation(observationHistory, observation(5), 0);
     addObservation(observationHistory, observation(), 60_000);
     expect(observationHistory.positions()).toEqual([]);
   });
 
-  it('seen just before an outage is recorded when the member returns', () => {
+  it('are recorded when the member returns if they were seen just before its outage', () => {
     const observationHistory = new ObservationHistory([]);
     addObservation(observationHistory, observation(5), 0);
     addObservation(observationHistory, observation(7, { reads: false }), 2_000);
@@ -82,14 +82,14 @@ describe('a raft log position', () => {
     expect(observationHistory.positions()).toEqual([{ memberId, term: '2', index: '7' }]);
   });
 
-  it('is never replaced by a lower one', () => {
+  it('are never replaced by lower ones', () => {
     const observationHistory = new ObservationHistory([{ memberId, term: '2', index: '50' }]);
     addObservation(observationHistory, observation(5), 0);
     addObservation(observationHistory, observation(6), 20_000);
     expect(observationHistory.positions()).toEqual([{ memberId, term: '2', index: '50' }]);
   });
 
-  it('is not confirmed by an overlapping poll whose read started earlier', () => {
+  it('are not recorded based on an overlapping poll whose read started before they were seen', () => {
     const observationHistory = new ObservationHistory([]);
     addObservation(observationHistory, observation(5), 1_000);
     observationHistory.add(observation(5), 2_000, 900);

@@ -14,7 +14,7 @@ function world() {
   return { state, hosts, idIn };
 }
 
-test('a light poll detects a file system change within a minute', async () => {
+test('a lightweight poll, which caches mount information, detects a changed file system within a minute', async () => {
   const { state, idIn } = world();
   await idIn(true);
   state.id = 'second';
@@ -23,14 +23,14 @@ test('a light poll detects a file system change within a minute', async () => {
   expect(await idIn(true)).toBe('second');
 });
 
-test('a full poll detects a file system change immediately, and later light polls agree', async () => {
+test('a full poll detects a changed file system immediately, and updates the cache that lightweight polls use', async () => {
   const { state, idIn } = world();
   await idIn(true);
   state.id = 'second';
   expect([await idIn(false), await idIn(true)]).toEqual(['second', 'second']);
 });
 
-test('only a light poll reuses a stat result, and never that of an earlier poll', async () => {
+test('a lightweight poll calls stat once per path, while a full poll calls it every time', async () => {
   const { state, hosts } = world();
   const statTwice = async (isLight: boolean) => {
     const { files } = hosts.forPoll(isLight);

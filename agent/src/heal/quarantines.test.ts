@@ -58,7 +58,7 @@ it('keeps the newest quarantine regardless of age', async () => {
   expect(await remainingAfterPrune(repairs)).toEqual(['b']);
 });
 
-it('keeps only the original data and the last attempt of an old repair with several attempts', async () => {
+it("keeps only the original data and the last attempt's data from an old repair that took several attempts", async () => {
   const repairs = [
     { names: ['former'], ageDays: 9 },
     { names: ['had', 'try-1', 'try-2', 'try-3'], ageDays: 8 },

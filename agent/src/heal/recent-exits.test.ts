@@ -36,7 +36,7 @@ test('three exits with unrecognized errors trigger a file inspection, and damage
   expect(threeExits.facts()).toMatchObject({ corruptInARow: 0 });
 });
 
-test('an address fault counts as corruption only if the database can be read without an I/O error', async () => {
+test('an etcd crash with "unexpected fault address" counts as corruption only if the database reads without an I/O error', async () => {
   const fault = run('unexpected fault address 0x7f00\nfatal error: fault').repeat(3);
   const readable = recentExitsOf(hostWith(fault, async () => new Uint8Array(100)));
   await readable.observe('/data', failed, '1');
@@ -78,13 +78,13 @@ function crashLoop() {
   };
 }
 
-test('an exit right after another is explained by its own log line', async () => {
+test("if etcd exits twice in quick succession, the second exit's reason comes from its own log line", async () => {
   const observe = crashLoop();
   await observe('1', earlier);
   expect(await observe('2', portTaken)).toMatchObject({ code: 'portInUse' });
 });
 
-test('an exit has no reason until its lines reach the log', async () => {
+test('no reason is reported for an etcd exit until its output reaches the log', async () => {
   const observe = crashLoop();
   await observe('1', earlier);
   expect(await observe('2', '')).toMatchObject({ code: '', text: '' });
@@ -95,7 +95,7 @@ test('the last line of a killed etcd is not quoted as a reason', async () => {
   expect(await crashLoop()('1', earlier + starting)).toMatchObject({ code: '', text: '' });
 });
 
-test('the first lines of the next start do not replace the reason', async () => {
+test('the reason for an etcd exit is still reported after the next start has written its first log lines', async () => {
   const observe = crashLoop();
   await observe('1', portTaken);
   expect(await observe('1', starting, 1_000)).toMatchObject({ code: 'portInUse' });

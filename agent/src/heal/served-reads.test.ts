@@ -23,8 +23,8 @@ function own(index: number | undefined, reads: boolean): EndpointObservation {
 const from = (ms: number) => ({ at: new Date(ms), fromMs: ms, untilMs: ms + 100 });
 const at = (ms: number) => new Date(ms).toISOString();
 
-describe('the last served linearizable read', () => {
-  it('is reported with its start time and a later index once the same process is observed again', () => {
+describe("the agent's record of the last linearizable read that the local etcd served", () => {
+  it("has the read's start time and the raft index from the next poll, once another poll sees the same etcd process", () => {
     const served = new ServedReads(undefined);
     served.add(own(5, true), 7, from(1_000));
     served.add(own(9, true), 7, from(2_000));
@@ -38,7 +38,7 @@ describe('the last served linearizable read', () => {
     expect(served.last()?.at).toBe(at(2_000));
   });
 
-  it('is not reported after a restart, because the new process may have lost entries', () => {
+  it('omits a read if etcd restarted right after it, because the new process may have lost entries', () => {
     const served = new ServedReads(undefined);
     served.add(own(5, true), 7, from(1_000));
     served.add(own(3, false), 8, from(2_000));
@@ -47,7 +47,7 @@ describe('the last served linearizable read', () => {
     expect(served.last()).toBeUndefined();
   });
 
-  it('is not reported if the process exited before its index was confirmed', () => {
+  it('omits a read if etcd exited before a later poll confirmed its raft index', () => {
     const served = new ServedReads(undefined);
     served.add(own(5, true), 7, from(1_000));
     served.add(own(3, false), 7, from(2_000));
@@ -55,7 +55,7 @@ describe('the last served linearizable read', () => {
     expect(served.last()).toBeUndefined();
   });
 
-  it('is not confirmed by a poll that started before the read finished', () => {
+  it('omits a read if the only other polls started before that read finished', () => {
     const served = new ServedReads(undefined);
     served.add(own(9, true), 7, from(1_000));
     served.add(own(8, false), 7, from(1_050));
@@ -64,7 +64,7 @@ describe('the last served linearizable read', () => {
     expect(served.last()).toBeUndefined();
   });
 
-  it('from before an agent restart is kept until a newer one is observed', () => {
+  it('survives an agent restart until a newer read is observed', () => {
     const known = { memberId, at: at(1), index: '4' };
     const served = new ServedReads(known);
     served.add(own(undefined, false), undefined, from(1_000));

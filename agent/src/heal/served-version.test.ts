@@ -16,7 +16,7 @@ it.each([
   ['3.5.30', '3.5.36', undefined],
   ['3.5.30', undefined, undefined],
 ])(
-  'after etcd %s has run, a restarted agent checks whether version %s may start',
+  'after etcd %s has run, even a restarted agent refuses the installed version %s only if it skips a minor version',
   async (last, installed, objection) => {
     const directory = mkdtempSync(join(tmpdir(), 'served-version-'));
     onTestFinished(() => rmSync(directory, { recursive: true }));

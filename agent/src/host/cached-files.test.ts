@@ -50,7 +50,7 @@ test('a directory is listed again after an entry is added', async () => {
   expect(await kept.list(directory)).toEqual(['etcd.conf']);
 });
 
-test('an observation calls stat once for each path, and the next observation sees a change', async () => {
+test('each poll calls stat once per path, and the next poll sees that a directory has moved', async () => {
   const directory = join(world(0).path, '..');
   const clock = { now: () => new Date(Date.now() + 60_000) };
   const cache: ReadCache = new Map();

@@ -17,7 +17,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true }));
 
-it('the reserve file is kept if the disk has free space', async () => {
+it('the file that reserves disk space for the agent is kept if the disk has free space', async () => {
   expect(await ensureReserve(linuxFiles, path)).toBe(true);
   expect(statSync(path).size).toBe(256 * 1024);
   expect(await withReserve(linuxFiles, path, async () => 'written')).toEqual({

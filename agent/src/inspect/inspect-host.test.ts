@@ -76,7 +76,7 @@ const reads = (path: string) => ({ environmentFiles: [{ path, isOptional: true }
 const values = ({ settings }: RunningEtcd) =>
   Object.fromEntries(settings.map(({ name, value }) => [name, value]));
 
-it('inspects the runbook layout: flags and variables, a plaintext port and a world-readable CA key', async () => {
+it('inspects a manually installed etcd with flags and variables, a plaintext port and a world-readable CA key', async () => {
   write({
     '/etc/etcd/etcd.conf': `#[Member]
 ETCD_DATA_DIR="/var/lib/etcd/default.etcd"

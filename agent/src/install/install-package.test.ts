@@ -168,7 +168,7 @@ describe.each(['apt', 'dnf'] as const)('package installation with %s', (manager)
     expect(host).toMatchObject({ installed: true, masked: true });
   });
 
-  it('leaves no mask or record if the package is not found', async () => {
+  it('leaves the unit unmasked and no unfinished installation if the package is not found', async () => {
     host.answer = 'fails';
     await expect(host.installer().install()).rejects.toMatchObject({
       kind: 'failed',
@@ -179,7 +179,7 @@ describe.each(['apt', 'dnf'] as const)('package installation with %s', (manager)
     expect(await host.installer().unfinished()).toBe(false);
   });
 
-  it('does not disable a member installed by other means after an interruption', async () => {
+  it('after an interruption, does not disable an etcd member that was installed by other means in the meantime', async () => {
     // The power fails right after the record is written.
     host.cutAt = 2;
     await install().catch(() => {});

@@ -18,7 +18,7 @@ function pair(address: string, port: number, uid: number) {
 it.each([
   ['inode', new Set(['client1'])],
   ['user', undefined],
-])("lists a local http client, and recognizes etcd's own connection by its %s", (_, ofEtcd) => {
+])("lists a local http client of etcd, but omits etcd's connection to itself, recognized by the socket's %s", (_, ofEtcd) => {
   const sockets = [
     ...pair('127.0.0.1', 1, etcdUid),
     ...pair('127.0.0.1', 2, 1000),

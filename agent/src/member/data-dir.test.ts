@@ -112,13 +112,13 @@ describe('data directory classification', () => {
     expect(await classify()).toMatchObject({ kind: 'foreign' });
   });
 
-  it('treats a claimed directory without a WAL as ours', async () => {
+  it('treats a directory that the agent has claimed for its member as its own, even without a WAL', async () => {
     await claimDataDir(host, spec(), undefined);
     mkdirSync(join(dataDir(), 'member', 'snap'), { recursive: true });
     expect(await classify()).toMatchObject({ kind: 'ours', bootstrapId, wal: { kind: 'none' } });
   });
 
-  it('treats a different directory at the claimed path as foreign', async () => {
+  it('treats a directory as foreign if it has replaced the one that the agent claimed at that path', async () => {
     await claimDataDir(host, spec(), undefined);
     // Rename instead of deleting, so that the new directory cannot reuse the inode.
     renameSync(dataDir(), join(dir, 'held'));
@@ -127,7 +127,7 @@ describe('data directory classification', () => {
     expect(await classify()).toMatchObject({ kind: 'foreign' });
   });
 
-  it('treats an unreadable WAL in an unclaimed directory as foreign', async () => {
+  it('treats an unreadable WAL as foreign if the agent never claimed the directory', async () => {
     const wal = join(dataDir(), 'member', 'wal');
     mkdirSync(wal, { recursive: true });
     writeFileSync(join(wal, '0000000000000000-0000000000000000.wal'), 'not a WAL');
@@ -135,7 +135,7 @@ describe('data directory classification', () => {
   });
 });
 
-describe('claiming a data directory', () => {
+describe("claiming a data directory for the agent's member", () => {
   it('sets mode 0700 and is idempotent', async () => {
     await claimDataDir(host, spec(), undefined);
     await claimDataDir(host, spec(), undefined);
@@ -173,7 +173,7 @@ describe('starting etcd', () => {
     expect(await linuxFiles.exists(host.paths.firstStartPermit)).toBe(false);
   });
 
-  it("is refused if the bootstrap ID differs from the spec's", async () => {
+  it('is refused if the request is for a different cluster bootstrap than the node is configured for', async () => {
     await host.store.saveSpec(spec());
     await expect(startEtcd(host, otherBootstrapId)).rejects.toMatchObject({
       kind: 'refused',
@@ -183,7 +183,7 @@ describe('starting etcd', () => {
     expect(started).toBe(0);
   });
 
-  it('on an empty directory claims it and writes a first-start permit with the member ID', async () => {
+  it('on an empty data directory writes the file that permits this member ID to start without data', async () => {
     await host.store.saveSpec(spec());
     await startEtcd(host, bootstrapId);
     expect(started).toBe(1);
@@ -206,7 +206,7 @@ describe('quarantining a data directory', () => {
     expect(readdirSync(dir)).not.toContain('data');
   });
 
-  it('is refused for data from another bootstrap and for unclaimed data', async () => {
+  it('is refused for data from another cluster bootstrap and for data that the agent never claimed', async () => {
     await host.store.saveSpec(spec());
     await claimDataDir(host, spec(), undefined);
     writeFileSync(join(dataDir(), 'something'), 'kept');
@@ -224,7 +224,7 @@ describe('quarantining a data directory', () => {
     expect(readFileSync(join(dataDir(), 'something'), 'utf8')).toBe('kept');
   });
 
-  it('blocks further empty starts for that bootstrap, even if the data was already gone', async () => {
+  it('prevents etcd from starting empty until the bootstrap is reset, even if the data was already gone', async () => {
     await host.store.saveSpec(spec());
     await claimDataDir(host, spec(), undefined);
     writeFileSync(join(dataDir(), 'something'), 'kept');

@@ -29,7 +29,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
-it('a foreign key is backed up once with mode 0600, even if the backup is repeated', async () => {
+it('an etcd private key that the agent did not write is backed up once with mode 0600, even if the backup is repeated', async () => {
   writeFileSync(host.paths.etcdKey, 'the only copy');
   await backUpForeignPems(host);
   await backUpForeignPems(host);
@@ -38,7 +38,7 @@ it('a foreign key is backed up once with mode 0600, even if the backup is repeat
   expect(await linuxFiles.stat(`${host.paths.etcdKey}.before-etcd-agent`)).toMatchObject({ mode: 0o600 });
 });
 
-it('the backup of a second foreign key does not overwrite the first', async () => {
+it('the backup of a second private key that the agent did not write does not overwrite the first backup', async () => {
   writeFileSync(host.paths.etcdKey, 'first');
   await backUpForeignPems(host);
   writeFileSync(host.paths.etcdKey, 'second');

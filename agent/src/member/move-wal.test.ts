@@ -64,7 +64,7 @@ test.each([
   [undefined, 'new'],
   ['old', 'new'],
   ['old', undefined],
-])('a power cut at any step of a move from %s to %s leaves exactly one complete WAL', async (from, to) => {
+])('a power cut at any step of moving the WAL from disk %s to disk %s leaves exactly one complete WAL', async (from, to) => {
   for (let changes = 0, isDone = false; !isDone; changes++) {
     const dir = scratch();
     await createMember(dir, from);
@@ -89,7 +89,7 @@ test.each([
   }
 });
 
-test('one rename quarantines both directories, and the next member gets its own WAL', async () => {
+test('one rename quarantines both the data directory and its separate WAL, and the next member gets a new WAL', async () => {
   const dir = scratch();
   await createMember(dir, 'disk');
   const directories = directoriesIn(dir, 'disk');
@@ -99,7 +99,7 @@ test('one rename quarantines both directories, and the next member gets its own 
   expect(readFileSync(join(walPathOf(aside), segment), 'utf8')).toBe('entries');
 });
 
-test('pruning deletes the WAL of a quarantine, unless the live member uses it', async () => {
+test('pruning a quarantined data directory also deletes its separate WAL, unless the live member uses that WAL', async () => {
   const dir = scratch();
   const etcd = directoriesIn(dir, 'disk');
   const paths: string[] = [];

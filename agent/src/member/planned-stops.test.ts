@@ -2,7 +2,7 @@ import type { ServiceManager, ServiceState } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
 import { withPlannedStops } from './planned-stops.js';
 
-test("the agent's stop is planned until etcd runs again, and an operator's later stop is not", async () => {
+test("a stop by the agent is reported as planned until etcd runs again, and an operator's later stop is not", async () => {
   const active: ServiceState = { kind: 'active', pid: 1 };
   const inactive: ServiceState = {
     kind: 'inactive',

@@ -37,7 +37,7 @@ function world() {
   return { host, diskVerifiedPath, dataDir, wal, marked, serving: { pid: 1, dataDir, memberId } };
 }
 
-test('the disk verification record tracks the WAL of a serving etcd and is not recreated once deleted', async () => {
+test('the agent keeps its saved WAL position current while etcd serves, and does not recreate that record once it is deleted', async () => {
   const { host, diskVerifiedPath, wal, marked, serving } = world();
   const log = new WalTracker(host);
   await log.follow(serving);
@@ -74,7 +74,7 @@ test('an idle WAL is not read again until it is written to', async () => {
   expect(await marked()).toMatchObject({ offset: 'the beginning and what was acknowledged'.length - 16 });
 });
 
-test('a full disk preserves the existing WAL mark and does not fail the poll', async () => {
+test('a full disk preserves the saved WAL position and does not fail the poll', async () => {
   const { host, wal, marked, serving } = world();
   await new WalTracker(host).follow(serving);
   const before = await marked();
@@ -84,7 +84,7 @@ test('a full disk preserves the existing WAL mark and does not fail the poll', a
   expect(await marked()).toEqual(before);
 });
 
-test('a WAL truncated under a running etcd is detected and does not update the WAL mark', async () => {
+test('a WAL truncated under a running etcd is detected and does not update the saved WAL position', async () => {
   const { host, diskVerifiedPath, wal, serving } = world();
   const log = new WalTracker(host);
   appendFileSync(wal, ' and what was acknowledged');
@@ -102,7 +102,7 @@ test('a WAL truncated under a running etcd is detected and does not update the W
   expect(next.hasForgotten(memberId)).toBe(false);
 });
 
-test('a WAL corrupted under a running etcd does not update the WAL mark, even after an agent restart', async () => {
+test('a WAL corrupted under a running etcd does not update the saved WAL position, even after an agent restart', async () => {
   const { host, diskVerifiedPath, wal, serving } = world();
   appendFileSync(wal, ' and what was acknowledged');
   const log = new WalTracker(host);
@@ -120,7 +120,7 @@ test('a WAL corrupted under a running etcd does not update the WAL mark, even af
   expect(next.hasForgotten(memberId)).toBe(false);
 });
 
-test('an etcd that truncates its WAL on restart is flagged as having lost entries until it is approved', async () => {
+test('an etcd that truncates its WAL on restart is flagged as having lost entries until an operator accepts the data', async () => {
   const { host, diskVerifiedPath, wal, serving } = world();
   const log = new WalTracker(host);
   appendFileSync(wal, ' and what was acknowledged');
@@ -148,7 +148,7 @@ test('a new agent detects that etcd restarted and truncated its WAL in the meant
   expect(next.hasForgotten(memberId)).toBe(true);
 });
 
-test('a WAL mark from before a reboot is ignored, because a power failure discards unsynced writes', async () => {
+test('a WAL position saved before a reboot is ignored, because a power failure discards unsynced writes', async () => {
   const { host, wal, serving } = world();
   appendFileSync(wal, ' and what was never synced');
   await new WalTracker(host).follow(serving);
@@ -161,7 +161,7 @@ test('a WAL mark from before a reboot is ignored, because a power failure discar
   expect(await next.isCut(serving.dataDir, memberId, false)).toBe(false);
 });
 
-test('a new agent detects a truncated WAL even if the disk verification record was deleted', async () => {
+test('a restarted agent detects a truncated WAL even if the file that approves the data for an etcd start was deleted', async () => {
   const { host, diskVerifiedPath, wal, serving } = world();
   const log = new WalTracker(host);
   appendFileSync(wal, ' and what was acknowledged');

@@ -12,7 +12,7 @@ function fakeClock() {
   return clock;
 }
 
-test('a hanging source is read once, and its last value is served until it is too old', async () => {
+test('a hanging metrics source is not read again, and its last value is served until it is too old', async () => {
   const clock = fakeClock();
   let reads = 0;
   const get = boundedRead(clock, { reuseMs: 10, keepMs: 100 }, () =>
@@ -25,7 +25,7 @@ test('a hanging source is read once, and its last value is served until it is to
   expect([await get(), reads]).toEqual([undefined, 2]);
 });
 
-test('a failed read is retried', async () => {
+test('a failed read of a metrics source is retried', async () => {
   let reads = 0;
   const get = boundedRead(fakeClock(), { reuseMs: 10, keepMs: 100 }, async () => {
     if (++reads === 1) throw new Error('EIO');
@@ -34,7 +34,7 @@ test('a failed read is retried', async () => {
   expect([await get(), await get()]).toEqual([undefined, 'second']);
 });
 
-test('a planned change stays active until every lease is released or expires', () => {
+test('a planned cluster change is reported as active until every announcement of one is withdrawn or expires', () => {
   const clock = fakeClock();
   const changes = new PlannedChanges(clock);
   changes.announce('killed', 30);

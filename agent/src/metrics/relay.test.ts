@@ -59,7 +59,7 @@ test('an HTTP error, a closed connection and a timeout become gateway errors', a
   expect(answers.map(({ status }) => status)).toEqual([502, 502, 504]);
 });
 
-test('an oversized or truncated body never looks complete', async () => {
+test("the metrics relay fails the response if etcd's body is oversized or truncated, so that it never looks complete", async () => {
   const oversized = await relayTo((_, response) => response.end('x'.repeat(1_001)));
   const truncated = await relayTo(({ socket }, response) => response.write('x', () => socket.end()));
   await expect(oversized()).rejects.toThrow();

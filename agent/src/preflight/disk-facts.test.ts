@@ -26,7 +26,7 @@ it.each([
   expect(readdirSync(home)).toEqual([]);
 });
 
-it('accepts a sibling of the state directory and leaves no measurement files behind', async () => {
+it("accepts a data directory next to the agent's state directory, and leaves no disk measurement files behind", async () => {
   const { home, ...here } = host();
   expect(await diskFacts(here, join(home, 'etcd-agent.data'))).toMatchObject({ kind: 'measured' });
   expect(readdirSync(home)).toEqual([]);

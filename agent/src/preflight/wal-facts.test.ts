@@ -14,6 +14,6 @@ test.each([
   ['/mnt/wal/etcd', '/mnt/wal', undefined],
   ['/mnt/wallet', '/mnt', undefined],
   ['/mnt/old', '/mnt', undefined],
-])('fstab check of %s on the mount %s finds %s', (path, mounted, expected) => {
+])('for the WAL path %s, currently on the mount %s, the fstab entry that is not mounted is %s', (path, mounted, expected) => {
   expect(unmountedInFstab(fstab, path, mounted)).toBe(expected);
 });

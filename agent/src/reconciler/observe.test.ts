@@ -83,7 +83,7 @@ async function certify(): Promise<void> {
   await installCertificates(host, { etcdCa: ca, etcd: await leaf(etcd), peerCa: ca, peer: await leaf(peer) });
 }
 
-it('files are reported as lost from the deletion of a key until certificates are reissued', async () => {
+it("etcd's files are reported as lost after a private key is deleted, until the certificates are reissued", async () => {
   await certify();
   await installConf(host, spec, 'existing');
   expect(await viewFiles(host, spec)).toEqual({ kind: 'intact' });
@@ -135,6 +135,6 @@ it.each(['keys', 'copies'])(
   },
 );
 
-it('the file status is unknown until there is a spec', async () => {
+it("the status of etcd's files is unknown until the agent has received its configuration", async () => {
   expect(await viewFiles(host, undefined)).toMatchObject({ kind: 'unknown' });
 });

@@ -90,7 +90,7 @@ test("the agent's own writes are not reported, even if they overlap with checks"
   expect(await watch.report()).toEqual([]);
 });
 
-test('a foreign version is reported and saved even if the agent overwrites it before the next poll', async () => {
+test("another program's version of etcd.conf is reported and saved even if the agent overwrites it before the next poll", async () => {
   const { watch, write } = await agent();
   await write(paths.etcdConf, conf(1));
   writeFileSync(paths.etcdConf, `${conf(2)}ETCD_AUTH_TOKEN="hunter2"\n`);
@@ -105,7 +105,7 @@ test('a foreign version is reported and saved even if the agent overwrites it be
   expect(readFileSync(paths.events, 'utf8')).not.toContain('hunter2');
 });
 
-test('a change while the agent is stopped is reported once, across restarts', async () => {
+test('a file deleted while the agent is stopped is reported once, even across agent restarts', async () => {
   const first = await agent(1);
   await first.write(paths.peerCrl, 'list');
   await first.watch.close();
@@ -116,7 +116,7 @@ test('a change while the agent is stopped is reported once, across restarts', as
     ]);
 });
 
-test('a write just before a crash, or by an earlier release, is not reported', async () => {
+test('a file that the agent wrote just before a crash, or that an earlier agent release wrote, is not reported as rewritten', async () => {
   const first = await agent(1);
   await first.write(paths.etcdConf, conf(1));
   await first.watch.poll();
@@ -130,7 +130,7 @@ test('a write just before a crash, or by an earlier release, is not reported', a
   expect(await watch.report()).toMatchObject([{ count: 1 }]);
 });
 
-test("the package's removal script edits the drop-in without a report", async () => {
+test("a drop-in edited by the agent package's removal script is not reported as rewritten by another program", async () => {
   const first = await agent(1);
   await first.write(dropIn, 'unit');
   await first.watch.close();
@@ -139,7 +139,7 @@ test("the package's removal script edits the drop-in without a report", async ()
   expect(await (await agent(2)).watch.report()).toEqual([]);
 });
 
-test('changing the cluster state in a foreign etcd.conf does not count as restoring it', async () => {
+test('an etcd.conf that another program rewrote still needs restoring after the agent sets its cluster state to "existing"', async () => {
   const { host, watch, write } = await agent();
   await write(paths.etcdConf, conf(1));
   writeFileSync(paths.etcdConf, conf(2, 'new'));
@@ -147,14 +147,14 @@ test('changing the cluster state in a foreign etcd.conf does not count as restor
   expect(await watch.report()).toMatchObject([{ count: 1, restorePending: true }]);
 });
 
-test('a changed comment is reported, but needs no restore', async () => {
+test('a comment that another program adds to etcd.conf is reported, but the file does not need restoring', async () => {
   const { watch, write } = await agent();
   await write(paths.etcdConf, conf(1));
   writeFileSync(paths.etcdConf, `# Ansible managed\n${conf(1)}`);
   expect(await watch.report()).toMatchObject([{ count: 1, settings: [], restorePending: false }]);
 });
 
-test('a unit file is reported once for each version, and stays in place', async () => {
+test('an etcd.service file that another program writes is reported once for each version, and stays in place', async () => {
   const { watch } = await agent();
   const path = join(dir, 'etcd.service');
   for (const text of ['first', 'first', 'second']) {
@@ -215,7 +215,7 @@ test('the manifest of an adopted static pod is reported when it returns, and is 
   expect([existsSync(manifest), readFileSync(file!.copy!, 'utf8')]).toEqual([false, 'kind: Pod']);
 });
 
-test('the number and size of the copies are bounded', async () => {
+test('the saved copies of files that other programs rewrote are limited in number and size', async () => {
   const { watch, write } = await agent();
   await write(paths.etcdCert, 'ours');
   const versions = Array.from({ length: copiesMax + 2 }, (_, at) => `version ${at}`);
@@ -234,7 +234,7 @@ test('the number and size of the copies are bounded', async () => {
 test.each([
   ['in watch mode', { mode: 'watch' }],
   ['during a pause', { mode: 'auto', pause: { until: '2999-01-01T00:00:00.000Z' } }],
-])('a drop-in is reported %s, and is restored afterward', async (_, blocked) => {
+])('a drop-in that another program rewrote is only reported %s, and is restored once automatic healing resumes', async (_, blocked) => {
   const { host, watch } = await agent();
   await host.services.install(await etcdUnit(host, (await host.store.spec())!));
   const own = readFileSync(dropIn, 'utf8');

@@ -26,7 +26,7 @@ function slowAgent() {
   return { place, release, specReads: () => specReads };
 }
 
-it('concurrent operation.place calls for the same operation run once and share the result', async () => {
+it('concurrent requests to restore the snapshot for the same operation run once and share the result', async () => {
   const { place, release, specReads } = slowAgent();
   const asked = [place('one'), place('one')];
   const ended = Promise.allSettled(asked);
@@ -39,7 +39,7 @@ it('concurrent operation.place calls for the same operation run once and share t
   expect(specReads(), 'a later call runs again').toBe(2);
 });
 
-it('operation.place for another operation fails as busy and names the running one', async () => {
+it('a request to restore a snapshot while another operation is restoring fails as busy and names that operation', async () => {
   const { place, release } = slowAgent();
   const first = place('one').catch(() => {});
   await expect(place('two')).rejects.toMatchObject({

@@ -43,7 +43,7 @@ async function call(method: Method, params: object, state: ObservedState | undef
 it.each([
   [false, 'not replaced'],
   [true, 'would not be replaced'],
-])('a replacement refused by a guard is recorded with the reason (dry run: %s)', async (dryRun, what) => {
+])('a member replacement refused by the quorum check is recorded as an event with the reason (dry run: %s)', async (dryRun, what) => {
   const state = observed({ cluster: cluster([0, 1, 2], [0]) });
   const { answer, events } = await call('member.replace', { dryRun, by: 'ann' }, state);
   expect(answer).toMatchObject({ accepted: false });
@@ -59,7 +59,7 @@ it.each([
   ]);
 });
 
-it('an accepted replacement records one event, and its dry run records none', async () => {
+it('an accepted member replacement records one event, and its dry run records none', async () => {
   const state = observed({ cluster: cluster([0, 1, 2], [0, 1, 2]) });
   expect((await call('member.replace', { dryRun: true, by: 'ann' }, state)).events).toEqual([]);
   const { events } = await call('member.replace', { dryRun: false, by: 'ann' }, state);

@@ -53,7 +53,7 @@ async function expectComplete(directory: string): Promise<void> {
   expect(statSync(binary).mode).toBe(statSync(join(from, '3.5.16/etcd')).mode);
 }
 
-it('copies the active and the previous version, and keeps the old directory', async () => {
+it('with SELinux enforcing, the active and previous etcd binaries are copied to the new directory, and the old one is kept', async () => {
   await migrate(enforcing);
   await expectComplete(to);
   await expectComplete(from);
@@ -64,7 +64,7 @@ it('does nothing if SELinux is disabled', async () => {
   expect(existsSync(join(home, 'libexec'))).toBe(false);
 });
 
-it('does not undo an upgrade that followed the migration', async () => {
+it('repeating the migration of etcd binaries does not change the active version in the new directory', async () => {
   await migrate(enforcing);
   rmSync(join(from, 'current'));
   symlinkSync('3.5.16', join(from, 'current'));

@@ -27,7 +27,7 @@ function agentHost() {
   };
 }
 
-test('a restore discards earlier snapshots immediately, and they stay discarded after an agent restart', async () => {
+test('after a restore, earlier snapshots immediately stop counting as current, even across an agent restart', async () => {
   const start = agentHost();
   const { history } = await start(specOf('A'), ['a1']);
   expect(history.observe(specOf('A'))).toBe(false);
@@ -38,13 +38,13 @@ test('a restore discards earlier snapshots immediately, and they stay discarded 
   expect((await start(specOf('B', 'A'), ['a1', 'b1'])).current).toEqual(['b1']);
 });
 
-test('an undo that reinstates the bootstrap ID discards earlier snapshots, even if the restore was missed', async () => {
+test('after a restore is undone, earlier snapshots stop counting as current, even if the agent missed the restore itself', async () => {
   const start = agentHost();
   await start(specOf('A'), ['a1']);
   expect((await start(specOf('A', 'B'), ['a1'], 'A')).current).toEqual([]);
 });
 
-test('after an agent upgrade, snapshots count only if they belong to the current incarnation', async () => {
+test('after an agent upgrade, existing snapshots count as current only if they were taken since the last restore', async () => {
   expect((await agentHost()(specOf('B', 'A'), ['b1'], 'B')).current).toEqual(['b1']);
   expect((await agentHost()(specOf('B', 'A'), ['a1'], 'A')).current).toEqual([]);
 });

@@ -92,7 +92,7 @@ async function setUp() {
   return { world, uploader, asleep };
 }
 
-test('retries with a bounded backoff, reports the failure once, and prunes only after the upload', async () => {
+test('a failing upload is retried with bounded backoff and reported once, and the bucket is pruned only after it succeeds', async () => {
   const { world, uploader, asleep } = await setUp();
   uploader.start();
   for (let count = 1; count < 10; count += 1) (await asleep(count)).end();
@@ -134,7 +134,7 @@ test('a queued snapshot that was deleted is reported once and leaves no lasting 
   expect((await uploader.status()).failure).toBeNull();
 });
 
-test('deletes credentials that a crash left behind after the spec lost its destination', async () => {
+test('S3 credentials that a crash left behind are deleted if no upload destination is configured any longer', async () => {
   const { world, uploader, asleep } = await setUp();
   world.spec = { ...world.spec, s3: undefined };
   uploader.start();

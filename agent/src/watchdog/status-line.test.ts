@@ -45,7 +45,7 @@ test('shows the stage and rule of a repair', () => {
   expect(line({ journal })).toBe('etcd1 of etcd-cluster, generation 3: repairing, joining (rejoinDataGone)');
 });
 
-test("shows etcd's state and the waiting rule with its reason", () => {
+test("shows etcd's state and the healing action that is waiting, with the reason", () => {
   const waiting = [{ rule: 'startEtcd', reason: 'no other agent answers' }];
   expect(line({ own: { kind: 'notAsked' }, service: { kind: 'inactive' } }, { waiting })).toBe(
     'etcd1 of etcd-cluster, generation 3: etcd is inactive; waiting on startEtcd: no other agent answers',

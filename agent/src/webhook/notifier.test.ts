@@ -86,14 +86,14 @@ function setUp() {
   return world;
 }
 
-test('without a webhook there is no timer, and a configuration is ignored', async () => {
+test('if the cluster has no webhook enabled, the notifier starts no timer and stores no webhook settings', async () => {
   const world = setUp();
   world.webhook = undefined;
   await world.start(config);
   expect([world.sleeps, ...world.files.map(existsSync)]).toEqual([0, false, false]);
 });
 
-test('removing the webhook deletes the URL and the state', async () => {
+test('removing the webhook deletes the files with its URL and its notification state', async () => {
   const world = setUp();
   const notifier = await world.start(config);
   expect(world.files.map((file) => statSync(file).mode & 0o777)).toEqual([0o600, 0o600]);
@@ -103,7 +103,7 @@ test('removing the webhook deletes the URL and the state', async () => {
   await expect(notifier.test()).rejects.toMatchObject({ kind: 'refused' });
 });
 
-test('a hanging receiver blocks neither detection nor shutdown, and the next agent delivers the queue in order', async () => {
+test('a hanging webhook receiver does not block the agent, and queued messages are delivered in order after an agent restart', async () => {
   const world = setUp();
   world.answer = () => 'hang';
   const first = await world.start(config);
@@ -126,7 +126,7 @@ test('a hanging receiver blocks neither detection nor shutdown, and the next age
   );
 });
 
-test('a repeated failure records one event, and queued messages go to the corrected URL', async () => {
+test('repeated delivery failures record one event, and queued messages are delivered once the webhook URL is corrected', async () => {
   const world = setUp();
   world.answer = (job) => (job.config.url === config.url ? failure('notFound') : { kind: 'delivered' });
   world.findings = lost;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { Cancellation } from './cancellation.js';
 
-it('the first request aborts abortable work, and the second exits', async () => {
+it('the first interrupt aborts cancellable work, and the second exits immediately', async () => {
   const cancellation = new Cancellation();
   await cancellation.abortable(async (signal) => {
     expect([cancellation.request().kind, signal.aborted]).toEqual(['aborted', true]);
@@ -9,7 +9,7 @@ it('the first request aborts abortable work, and the second exits', async () => 
   });
 });
 
-it('a request after abortable work exits', async () => {
+it('an interrupt after cancellable work has finished exits immediately', async () => {
   const cancellation = new Cancellation();
   await cancellation.abortable(async () => {});
   expect(cancellation.request().kind).toBe('now');

@@ -6,7 +6,7 @@ import { cluster, id, member, observed, peer, silent } from './testdata/observed
 import { me, stepOf, waits } from './testdata/plan-assertions.js';
 
 describe('a healthy cluster', () => {
-  it('produces no step and no waiting rule', () => {
+  it('needs no healing action and reports nothing to wait for', () => {
     expect(planHeal(observed())).toEqual({ decision: undefined, waiting: [], intent: 'none' });
   });
 });
@@ -36,7 +36,7 @@ describe('a problem that is reported but not repaired', () => {
   });
 });
 
-describe('an orphaned entry', () => {
+describe('an etcd member entry that belongs to no node', () => {
   const orphan = member(8, { name: '', started: false, role: 'learner', node: 'etcd8' });
   const state = (node: string, ms: number) =>
     observed({

@@ -55,7 +55,7 @@ describe('a repair in progress', () => {
     );
   });
 
-  it('restarts an etcd with intact data if healing is paused after the stop', () => {
+  it('restarts an etcd with intact data if healing is paused after the repair has stopped it', () => {
     const pause = { until: '2026-11-25T13:00:00Z', reason: 'r', by: 'b' };
     const intact = { pause, data: data({}), journal: journal({ rule: 'replaceMember' }) };
     expect(stepOf(repairing({ ...intact, stalledMs: 20_000 }))).toEqual({ kind: 'checkDisk' });
@@ -83,7 +83,7 @@ describe('a repair in progress', () => {
     expect(stepOf(repairing({ data: data({}) }))).toEqual({ kind: 'abandonRepair' });
   });
 
-  it('waits during a pause before the removal, but continues after the removal', () => {
+  it('waits if healing is paused before the old member is removed, but continues if it is already removed', () => {
     const pause = { until: '2026-11-25T13:00:00Z', reason: 'r', by: 'b' };
     waits(repairing({ pause }), /paused/);
     expect(stepOf(repairing({ pause, cluster: cluster([0, 1], [0, 1]) }))).toEqual({
@@ -99,7 +99,7 @@ describe('a repair in progress', () => {
     });
   });
 
-  it('does not quarantine a directory other than the one recorded in the journal', () => {
+  it('does not quarantine a data directory other than the one recorded when the repair began', () => {
     const other = data({ wal: { kind: 'none' }, dir: { dev: 1, ino: 99 } });
     waits(repairing({ data: other, cluster: cluster([0, 1], [0, 1]) }), /not the same directory/);
   });
@@ -269,7 +269,7 @@ describe('a repair in progress', () => {
       });
     });
 
-    it('removes the entry of a member it has already stopped, if the other voters have quorum', () => {
+    it('removes the new entry if the agent has already stopped the joining etcd and the other voters have quorum', () => {
       const given = {
         ...{ service: stopped().service, own: stopped().own, data: serving.data },
         journal: journal({ newId: id(9), stage: 'stopping' }),
@@ -288,7 +288,7 @@ describe('a repair in progress', () => {
       waits(joining({ cluster: { ...all, healthy: [id(1)] } }), /lost its data.*quorum: 1 of 3/);
     });
 
-    it('removes the entry instead of starting it a second time on an empty data directory', () => {
+    it('removes the new entry instead of starting etcd a second time on an empty data directory', () => {
       const tried = journal({ newId: id(9), stage: 'joining', joining: true });
       expect(stepOf(joining({ journal: tried }))).toEqual({ kind: 'takeBack', id: id(9) });
       waits(

@@ -9,14 +9,14 @@ const reasons = (change: Parameters<typeof observed>[0]) =>
     .waiting.filter(({ rule }) => rule === 'lowDiskSpace')
     .map(({ reason }) => reason);
 
-it('a data disk is reported below 256 MiB, although etcd is healthy', () => {
+it('a data disk with less than 256 MiB free is reported, even if etcd is healthy', () => {
   expect(reasons({ me: me({ freeBytes: 256 * mib }) })).toEqual([]);
   expect(reasons({ me: me({ freeBytes: 255 * mib }) })).toEqual([
     'the data disk has 255 MiB free, but etcd needs at least 256 MiB',
   ]);
 });
 
-it('a WAL disk is reported below 160 MiB, unless it is not mounted', () => {
+it('a WAL disk with less than 160 MiB free is reported, unless it is not mounted', () => {
   const walDisk = (freeBytes: number, unmounted?: string) => ({
     data: data({ walDisk: { freeBytes, unmounted } }),
   });

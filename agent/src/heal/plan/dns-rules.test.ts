@@ -11,7 +11,7 @@ const found = (node: string, ...addresses: string[]) => ({ node, name: `${node}.
 const missing = (node: string) => ({ ...found(node), error: 'no such name' });
 const nodes = { self: 'b', running: ['a'] };
 
-describe('dnsFacts', () => {
+describe('the DNS check of node names', () => {
   it.each([
     ['all names resolve', [found('a', '10.0.0.1'), found('b', '10.0.0.2')], false, false],
     ['the local name resolves to loopback', [found('b', '127.0.1.1')], false, false],
@@ -20,7 +20,7 @@ describe('dnsFacts', () => {
     ['the local name does not resolve', [missing('b')], true, false],
     ['the local name resolves to another host', [found('b', '10.0.0.9')], true, true],
   ])(
-    'sets the problem and pointsElsewhere flags correctly if %s',
+    'determines whether DNS is failing and whether the local name points to another host if %s',
     (_, lookups, hasProblem, pointsElsewhere) => {
       const facts = dnsFacts(lookups, nodes, local);
       expect([facts.problem !== undefined, facts.pointsElsewhere]).toEqual([hasProblem, pointsElsewhere]);
@@ -32,7 +32,7 @@ describe('during a DNS failure', () => {
   const failing = me({ dnsProblem: 'cannot resolve b.test' });
   const rules = (state: Parameters<typeof planHeal>[0]) => planHeal(state).waiting.map(({ rule }) => rule);
 
-  it('a repair waits', () => {
+  it('a member replacement that an operator requested does not begin', () => {
     const order = { by: 'operator' };
     expect(planHeal(observed({ order })).decision?.step.kind).toBe('beginRepair');
     expect(planHeal(observed({ order, me: failing })).decision).toBeUndefined();

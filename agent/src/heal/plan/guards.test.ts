@@ -8,7 +8,7 @@ import { data, waits } from './testdata/plan-assertions.js';
 
 const stepOf = (state: ObservedState) => planHeal(state).decision?.step;
 
-describe('a start request from the host during a pause', () => {
+describe('a start of the etcd unit on the host while healing is paused', () => {
   const pause = { until: '2026-11-25T13:00:00Z', reason: 'r', by: 'b' };
   const refused = { ...observed().service, kind: 'conditionFailed', detail: '', forMs: 1_000 } as const;
   const down = { kind: 'notAsked' } as const;
@@ -21,7 +21,7 @@ describe('a start request from the host during a pause', () => {
     behind: false,
   } as const;
 
-  it('is granted once the disk is verified, unless the disk is behind or the unit has failed', () => {
+  it('proceeds after the agent has checked the data, unless its raft log was rolled back or the unit has failed', () => {
     const after = { service: refused, own: down, disk: checked, cluster: cluster([0, 1, 2], [0, 1]) };
     expect(stepOf(observed({ ...after, pause }))).toEqual({ kind: 'startEtcd' });
     const behind = { ...checked, behind: true };
@@ -30,7 +30,7 @@ describe('a start request from the host during a pause', () => {
     expect(stepOf(observed({ ...after, pause, service: failed }))).toBeUndefined();
   });
 
-  it('restores damaged files first, while those of a running etcd are only reported', () => {
+  it('first restores a damaged etcd.conf, which is only reported if etcd is already running', () => {
     const files = { kind: 'damaged', which: ['/etc/etcd/etcd.conf'] } as const;
     const after = { files, pause, own: down, disk: checked, cluster: cluster([0, 1, 2], [0, 1]) };
     expect(stepOf(observed({ ...after, service: refused }))).toEqual({ kind: 'restoreFiles' });
@@ -41,8 +41,8 @@ describe('a start request from the host during a pause', () => {
   });
 });
 
-describe('a member added manually during a pause', () => {
-  it('is adopted as soon as the host requests its start', () => {
+describe('a member that an operator added manually while healing is paused', () => {
+  it("is accepted as this node's member as soon as the etcd unit is started on the host", () => {
     const pause = { until: '2026-11-25T13:00:00Z', reason: 'r', by: 'b' };
     const service = { ...observed().service, kind: 'conditionFailed', detail: '', forMs: 1_000 } as const;
     const manualMember = member(7, { peerURLs: ['https://10.0.0.2:2380'], node: 'etcd2' });
@@ -55,7 +55,7 @@ describe('a member added manually during a pause', () => {
 });
 
 describe('a repair with a timestamp in the future', () => {
-  it('does not trigger the flapping guard', () => {
+  it('does not count toward the limit on repeated repairs', () => {
     const { wallMs } = observed();
     const history = [{ rule: 'rejoinDataGone', startedMs: wallMs + 1e10, endedMs: wallMs + 1e10 + 1_000 }];
     expect(guardFlapping(observed({ history })).ok).toBe(true);

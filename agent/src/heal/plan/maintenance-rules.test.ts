@@ -155,11 +155,11 @@ test.each<[string, Situation, string | undefined]>([
     { nodes: [2, 3, 4], durations: { defragDue: 20_000 } },
     'handOver',
   ],
-])('defragmentation with %s', (_, situation, expected) => {
+])('the agent decides whether to defragment the local member, wait or do nothing, given %s', (_, situation, expected) => {
   expect(outcome(situation)).toBe(expected);
 });
 
-describe('near the quota', () => {
+describe('when the database is near its quota', () => {
   const settings = { emergencyRetention: 1_000 };
   const compacted = {
     agoMs: 20_000,
@@ -169,7 +169,7 @@ describe('near the quota', () => {
     lowestBytes: 980 * mib,
   };
 
-  test('the history is compacted to the emergency retention, even with a member down', () => {
+  test('the history is compacted to the configured emergencyRetention, even with a member down', () => {
     const situation = { settings, sizes: full, cluster: cluster([0, 1, 2], [0, 2]) };
     expect(planHeal(state(situation)).decision?.step).toEqual({ kind: 'compact', revision: '4000' });
   });
@@ -192,11 +192,11 @@ describe('near the quota', () => {
     ['compactHistory/otherWork', { settings, sizes: full, facts: { heldBy: 'coordinator restart' } }],
     ['quotaFull/', { ...settled, settings: { emergencyRetention: 5_000 } }],
     ['quotaFull/noRetention', settled],
-  ])('the agent reports %s', (expected, situation) => {
+  ])('the agent reports why it cannot free space by compacting (rule/cause: %s)', (expected, situation) => {
     expect(outcome(situation)).toBe(expected);
   });
 
-  test('if live data fills the quota, the agent reports it instead of repeating its steps', () => {
+  test('if live data fills the quota, the agent measures the largest key prefixes instead of compacting and defragmenting again', () => {
     const facts = {
       lastCompaction: { ...compacted, revision: '4000', wasAlarmed: true },
       lastDefrag: { ...defragged, afterBytes: 1_000 * mib, setbacks: 1 },
@@ -211,7 +211,7 @@ describe('near the quota', () => {
     ['keys are still being deleted', '4999', 1_000, [noSpace], false],
     ['nothing has changed', '5000', 15_000, [noSpace], false],
     ['clients are writing', '4999', 15_000, [], false],
-  ])('the largest prefixes are measured again only when needed: %s', (_, revision, agoMs, alarms, isDue) => {
+  ])('the largest key prefixes are measured again only after deletions during a NOSPACE alarm have finished: %s', (_, revision, agoMs, alarms, isDue) => {
     const facts = {
       lastDefrag: { ...defragged, afterBytes: 1_000 * mib, setbacks: 1 },
       prefixes: { ...measured.prefixes, revision, agoMs },
@@ -222,7 +222,7 @@ describe('near the quota', () => {
   test.each([
     [1, 'defragment'],
     [2, 'defragment/backoff'],
-  ])('a compaction after %i ineffective defragmentations leads to %s', (setbacks, expected) => {
+  ])('after %i ineffective defragmentations, a new compaction allows one immediate retry at most (next step: %s)', (setbacks, expected) => {
     const facts = {
       lastCompaction: { ...compacted, agoMs: 1_000, revision: '4000', wasAlarmed: true },
       lastDefrag: { ...defragged, afterBytes: 1_000 * mib, setbacks },
@@ -237,7 +237,7 @@ describe('near the quota', () => {
     ['it has just returned', { facts: { lastDisarmAgoMs: 5_000 } }, 'disarmNoSpace/backoff'],
     ['healing is paused', { pause }, 'disarmNoSpace/notPaused'],
     ['CORRUPT is also active', { alarms: [noSpace, { memberId: id(0), type: 'CORRUPT' }] }, undefined],
-  ])('a NOSPACE alarm when %s', (_, situation, expected) => {
+  ])('the agent decides whether to disarm a NOSPACE alarm when %s', (_, situation, expected) => {
     expect(outcome({ nodes: [2, 3, 4], sizes: small, alarms: [noSpace], ...situation })).toBe(expected);
   });
 });
@@ -274,14 +274,14 @@ describe('during NOSPACE with a member or agent unavailable', () => {
     ],
     ['a minority of the members', { cluster: { ...oneDown, healthy: [id(2)] } }, 'defragment/members'],
     ['a minority of the agents', { peers: [silent(0), silent(1)] }, 'defragment/agents'],
-  ])('defragmentation with %s', (_, situation, expected) => {
+  ])('the agent decides whether to defragment the local member or wait, given %s', (_, situation, expected) => {
     expect(outcome({ ...alarmed, ...situation })).toBe(expected);
   });
 
   const stepOf = (situation: Situation) =>
     planHeal(state({ alarms: [noSpace], sizes: small, others: full, ...situation })).decision?.step;
 
-  test('only the first agent defragments a member whose agent is unreachable', () => {
+  test('a member whose agent is unreachable is defragmented remotely, by only the first of the other agents', () => {
     expect(stepOf({ nodes: [2, 3, 4], peers: [peer(3), silent(4)] })).toEqual({
       kind: 'defragment',
       peer: 'etcd4',
@@ -289,7 +289,7 @@ describe('during NOSPACE with a member or agent unavailable', () => {
     expect(stepOf(noAgent)).toBeUndefined();
   });
 
-  test('a leader whose agent is unreachable goes last, after a leadership transfer', () => {
+  test('a leader whose agent is unreachable is defragmented last, after a leadership transfer', () => {
     const situation = { nodes: [4, 2, 3], durations: { defragDue: 20_000 } };
     expect(stepOf({ ...situation, peers: [peer(3, { maintenance: 'queued' }), silent(4)] })).toBeUndefined();
     expect(stepOf({ ...situation, peers: [peer(3), silent(4)] })).toEqual({
@@ -316,7 +316,7 @@ test.each<[string, MaintenancePolicy['emergencyRetention'], Situation, string | 
   ['auto keeps 1000 revisions without an alarm', 'auto', { alarms: [] }, '4000'],
   ['auto keeps no history that fills the quota', 'auto', {}, '5000'],
   ['a number of revisions is always kept', 1_000, {}, '4000'],
-])('emergency retention: %s', (_, emergencyRetention, situation, revision) => {
+])('the emergencyRetention setting selects the revision to compact to near the quota: %s', (_, emergencyRetention, situation, revision) => {
   const facts = { lastDefrag: { ...defragged, afterBytes: full.fileBytes, setbacks: 1 } };
   const seen = state({
     settings: { emergencyRetention },
@@ -328,7 +328,7 @@ test.each<[string, MaintenancePolicy['emergencyRetention'], Situation, string | 
   expect(planHeal(seen).decision?.step).toEqual({ kind: 'compact', revision });
 });
 
-test('a repair goes before maintenance', () => {
+test('a member that lost its data is repaired before any compaction or defragmentation', () => {
   expect(planHeal(wiped({ maintenance: state({}).maintenance })).decision?.step.kind).toBe('beginRepair');
 });
 

@@ -21,6 +21,6 @@ test.each([
   ['2026-03-29T02:00Z', berlin, false],
   ['2026-03-29T15:00Z', { timeZone: 'Asia/Tokyo' }, true],
   ['2026-03-29T23:00Z', { timeZone: 'Nowhere/Unknown' }, undefined],
-])('at %s, a Sunday night window with %j is open: %s', (at, change, isOpen) => {
+])('at %s, a Sunday night maintenance window with the overrides %j is open: %s', (at, change, isOpen) => {
   expect(isWindowOpen({ ...sundayNight, ...change } as MaintenanceWindow, Date.parse(at))).toBe(isOpen);
 });

@@ -11,12 +11,12 @@ test.each<[string, boolean, Partial<ObservedState>]>([
   ['a repair has begun', true, { journal: journal() }],
   ['the node is fenced', true, { fencedBy: 99 }],
   ['the host may be a clone', true, { me: { ...observed().me, addressHere: false } }],
-])('after a manual stop, if %s, a start needs the agent: %s', (_what, expected, change) => {
+])("after etcd is stopped manually, if %s, a manual start must wait for the agent's approval: %s", (_what, expected, change) => {
   const state = observed({ ...stopped(manualStop), ...change });
   expect(forbidsManualStart(state, planHeal(state))).toBe(expected);
 });
 
-test("the agent's own stop is reported only if it lasts, and not as a manual stop", () => {
+test('if the agent itself stopped etcd, the stop is reported only if it lasts, and as a planned operation', () => {
   const brief = observed(stopped({ ...manualStop, isStopPlanned: true }));
   expect(isBriefPlannedStop(brief, planHeal(brief))).toBe(true);
   const lasting = observed(stopped({ ...manualStop, isStopPlanned: true, forMs: 20_000 }));

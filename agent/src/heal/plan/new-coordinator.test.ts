@@ -10,18 +10,18 @@ const taken = peer(0, { bootstrapId: '00000000-0000-4000-8000-00000000ffff' });
 it.each([
   ['has not been re-enrolled', silent(0)],
   ['has already been taken over', taken],
-])('a repair waits while a peer %s', (_, other) => {
+])('while a new coordinator is taking over the cluster, a member replacement waits if a peer %s', (_, other) => {
   expect(planHeal(observed({ ...ordered, peers: [other, peer(1)] }))).toMatchObject({
     decision: undefined,
     waiting: [{ cause: 'newCoordinator' }],
   });
 });
 
-it('a repair starts once all agents are re-enrolled', () => {
+it('a requested member replacement starts once a new coordinator has re-enrolled all agents', () => {
   expect(stepOf(observed({ ...ordered, peers: [peer(0), peer(1)] }))?.kind).toBe('beginRepair');
 });
 
-it('damaged etcd files are restored while peers are still being re-enrolled', () => {
+it('a damaged etcd.conf is restored even while a new coordinator is still re-enrolling the other agents', () => {
   const files = { kind: 'damaged', which: ['etcd.conf'] } as const;
   expect(stepOf(observed({ isReenrolled: true, files, peers: [taken, silent(1)] }))?.kind).toBe(
     'restoreFiles',

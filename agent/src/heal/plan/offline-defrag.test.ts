@@ -12,7 +12,7 @@ it.each<[string, Partial<ObservedState>]>([
     'five voters, one of which is dead',
     { cluster: cluster(five, [0, 1, 2, 3]), peers: [peer(0), peer(1), peer(3), silent(4)] },
   ],
-])('a member may be stopped with %s', (_, change) => {
+])('a member may be stopped for offline defragmentation in a cluster of %s', (_, change) => {
   expect(quorumObstacle(observed(change))).toBeUndefined();
 });
 
@@ -24,11 +24,11 @@ it.each<[string, Partial<ObservedState>, RegExp]>([
   ['a repair is about to begin', { peers: [peer(0), peer(1, { intent: 'rejoin' })] }, /about to be stopped/],
   ['a peer is defragmenting', { peers: [peer(0, { maintenance: 'defragmenting' }), peer(1)] }, /about to be/],
   ['it is the leader', { cluster: cluster([0, 1, 2], [0, 1, 2], { leader: id(2) }) }, /leader/],
-])('a member is not stopped if %s', (_, change, reason) => {
+])('a member is not stopped for offline defragmentation if %s', (_, change, reason) => {
   expect(quorumObstacle(observed(change))).toMatch(reason);
 });
 
-it('a member is not stopped if it would start with other settings or could not start', () => {
+it('a member is not stopped for offline defragmentation if it would restart with other settings or could not restart', () => {
   const { me } = observed();
   expect(restartObstacle(observed(), false)).toBeUndefined();
   expect(restartObstacle(observed(), true)).toMatch(/pending changes/);
@@ -38,7 +38,7 @@ it('a member is not stopped if it would start with other settings or could not s
   expect(restartObstacle(observed({ me: { ...me, dnsProblem: 'no DNS' } }), false)).toBe('no DNS');
 });
 
-it("an operator's start request waits until the database has been replaced", () => {
+it("an operator's request to start etcd waits until offline defragmentation has replaced the database", () => {
   const requested = observed({
     service: { ...observed().service, kind: 'conditionFailed' },
     own: { kind: 'notAsked' },

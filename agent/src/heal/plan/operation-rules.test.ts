@@ -7,7 +7,7 @@ import { data, me, stepOf, waits } from './testdata/plan-assertions.js';
 describe('when peers report a newly bootstrapped or restored cluster', () => {
   const peers = [peer(0, { generation: 5, clusterId: 'ffffffffffffffff' }), peer(1)];
 
-  it('the local etcd is fenced and its data is kept', () => {
+  it('the local etcd is fenced (stopped until the coordinator reconfigures it) and its data is kept', () => {
     expect(stepOf(observed({ peers }))).toEqual({ kind: 'stopEtcd' });
     waits(observed({ ...stopped(), peers, fencedBy: 5 }), /waiting for the coordinator/);
     waits(observed({ ...stopped(), fencedBy: 5 }), /waiting for the coordinator/);
@@ -25,18 +25,18 @@ describe('when peers report a newly bootstrapped or restored cluster', () => {
     expect(stepOf(observed({ peers, policy }))).toEqual({ kind: 'stopEtcd' });
   });
 
-  it('the fence is lifted once the coordinator sends this node a newer generation', () => {
+  it('the fence is lifted once the coordinator sends this node a newer configuration', () => {
     expect(stepOf(observed({ me: me({ generation: 6 }), fencedBy: 5 }))).toBeUndefined();
   });
 });
 
-describe('a cluster-wide operation', () => {
+describe('an unfinished cluster-wide operation, such as a restore,', () => {
   const underOperation = {
     operation: '0c3f9f5e-6a5b-4d0e-9b0a-1d2e3f4a5b6c',
     command: 'coordinator restore --resume',
   };
 
-  it('blocks every rule and names the command that resumes it', () => {
+  it('suspends all healing, and the agent names the command that resumes the operation', () => {
     for (const state of [observed(), wiped(), observed({ ...stopped(), journal: journal() })])
       waits(
         { ...state, me: me({ underOperation }) },
@@ -44,13 +44,13 @@ describe('a cluster-wide operation', () => {
       );
   });
 
-  it('does not prevent a newer cluster from fencing this node', () => {
+  it('does not keep the local etcd running if a peer reports a newer cluster', () => {
     const peers = [peer(0, { generation: 5, clusterId: 'ffffffffffffffff' })];
     expect(stepOf(observed({ me: me({ underOperation }), peers }))).toEqual({ kind: 'stopEtcd' });
   });
 });
 
-describe('data from a cluster that the spec lists as previous', () => {
+describe('local data from a previous cluster that a restore or bootstrap has replaced', () => {
   const former = 'f000000000000000' as ObservedState['me']['clusterId'];
   const withPreviousData = (change: Partial<ObservedState> = {}) =>
     observed({
@@ -72,7 +72,7 @@ describe('data from a cluster that the spec lists as previous', () => {
     expect(stepOf(withPreviousData({ ...running, pause }))).toEqual({ kind: 'stopEtcd' });
   });
 
-  it('triggers a normal repair, subject to the usual guards', () => {
+  it('triggers a normal repair, subject to the usual safety checks', () => {
     expect(stepOf(withPreviousData())).toEqual({ kind: 'beginRepair', oldId: id(7) });
     waits(withPreviousData({ watchedMs: 0 }), /rejoinFormer: .*watched/);
     waits(
@@ -99,7 +99,7 @@ describe('data from a cluster that the spec lists as previous', () => {
     waits(observed({ data: misled, ...stopped, watchedMs: 0 }), /rejoinMisled: .*watched/);
   });
 
-  it('is left untouched if the spec lists only other clusters', () => {
+  it('is left untouched if its cluster ID is not among the previous cluster IDs known to the agent', () => {
     const other = withPreviousData({ me: me({ former: ['e000000000000000' as typeof former] }) });
     waits(other, /foreignData: /);
     waits(

@@ -102,7 +102,7 @@ describe('a stopped etcd with intact data', () => {
     ) => observed({ ...stopped(), peers, disk: checked(), cluster: lost, durations: held, ...change });
     const one = [silent(0), peer(1)];
 
-    it('waits one minute if it could have formed a quorum with the unreachable nodes', () => {
+    it('waits one minute before starting if it could have formed a quorum with the unreachable nodes', () => {
       waits(
         withSomePeers({ unasked: 59_000, someUnasked: 59_000 }, one),
         /waiting for etcd0, which.*starts anyway in 1 s/,
@@ -113,7 +113,7 @@ describe('a stopped etcd with intact data', () => {
       });
     });
 
-    it('waits one minute from the first response, and at most five minutes in total', () => {
+    it("waits one minute from the first agent's response before starting, and at most five minutes in total", () => {
       waits(withSomePeers({ unasked: 240_000, someUnasked: 1_000 }, one), /anyway in 59 s/);
       waits(withSomePeers({ unasked: 299_000, someUnasked: 1_000 }, one), /anyway in 1 s/);
       expect(stepOf(withSomePeers({ unasked: 300_000, someUnasked: 1_000 }, one))).toEqual({
@@ -209,7 +209,7 @@ describe('a stopped etcd with intact data', () => {
     waits(observed({ ...stopped(), data: data({ wal }) }), /a copy of that node's data/);
   });
 
-  it('is adopted if the data belongs to a manually added member of this node', () => {
+  it("is accepted as this node's member if the data belongs to a member that was added manually for this node", () => {
     const withManualMember = cluster([0, 1], [0, 1], {
       members: [member(0), member(1), member(7, { peerURLs: ['https://10.0.0.2:2380'], node: 'etcd2' })],
     });
@@ -300,7 +300,7 @@ describe('a running but unresponsive etcd', () => {
     waits(observed({ ...silentFor(11_000), data: data({ busy: 'db.tmp.123' }) }), /busy \(db\.tmp\.123\)/);
   });
 
-  it('gets twice as long after each ineffective restart, because it may be replaying a long log', () => {
+  it('gets twice as long to respond after each ineffective restart, because it may be replaying a long log', () => {
     const started = (vainRestarts: number, upMs: number) =>
       observed({
         ...silentFor(11_000),

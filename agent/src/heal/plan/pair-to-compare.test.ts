@@ -8,7 +8,7 @@ const statuses = (version: string, dbSizeBytes = 20_480) =>
 const due = (change: Partial<ComparedMembers>, sinceMs: number, memberStatuses = statuses('3.5.30')) =>
   pairToCompare(observed(change), memberStatuses, sinceMs);
 
-describe("without an alarm, the local member's keys", () => {
+describe("without a CORRUPT alarm, the local member's key hashes", () => {
   it('are compared once with those of the most recently started member', () => {
     const peers = [peer(0, { etcdForMs: 40_000 }), peer(1)];
     expect(due({ peers }, 100_000)).toEqual([id(2), id(0)]);
@@ -28,7 +28,7 @@ describe("without an alarm, the local member's keys", () => {
     expect(due({ peers, me: { ...observed().me, node: 'a' } }, hourMs)).toEqual([id(2), id(0)]);
   });
 
-  it('are not compared with a large database, a different version, a repair or no reachable peer', () => {
+  it('are not compared if the database is large, etcd versions differ, a repair is in progress or no peer is reachable', () => {
     expect(due({}, hourMs, statuses('3.5.30', 2 * 1024 ** 3))).toBeUndefined();
     expect(due({}, hourMs, statuses('3.5.15'))).toBeUndefined();
     expect(due({ journal: journal() }, hourMs)).toBeUndefined();

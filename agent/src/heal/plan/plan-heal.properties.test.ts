@@ -292,8 +292,8 @@ function expectForEveryStep(
 
 const known = (state: ObservedState) => state.cluster as Known;
 
-describe('for every observed state', () => {
-  it('planning is deterministic', () => {
+describe('the healing plan for any generated cluster state', () => {
+  it('is deterministic', () => {
     fc.assert(
       fc.property(observedStates, (state) => {
         expect(planHeal(state)).toEqual(planHeal(structuredClone(state)));
@@ -301,7 +301,7 @@ describe('for every observed state', () => {
     );
   });
 
-  it('every wait uses a declared rule or cause name, and every declared name is reachable', () => {
+  it('gives only declared reasons for waiting, and every declared reason occurs in some state', () => {
     const state = fc
       .sample(blockedStates, { numRuns: 15_000, seed: 20261218 })
       .flatMap((each) =>
@@ -319,7 +319,7 @@ describe('for every observed state', () => {
     expect([...new Set(state)].sort()).toEqual([...new Set<string>(names)].sort());
   });
 
-  it('only local, non-destructive steps are planned if the cluster is unreadable', () => {
+  it('has only local, non-destructive steps if the cluster is unreadable', () => {
     const local = ['checkDisk', 'startEtcd', 'restoreFiles', 'abandonRepair', undefined];
     fc.assert(
       fc.property(
@@ -330,7 +330,7 @@ describe('for every observed state', () => {
     );
   });
 
-  it('during a pause, no repair begins and etcd starts only if the host requests it', () => {
+  it('begins no repair while healing is paused, and then starts etcd only if its unit was started on the host', () => {
     fc.assert(
       fc.property(observedStates, (state) => {
         if (state.pause === undefined || state.journal !== undefined) return true;
@@ -348,7 +348,7 @@ describe('for every observed state', () => {
   });
 
   it.each(['removeMember', 'takeBack'] as const)(
-    '%s preserves quorum and runs only while etcd is stopped',
+    'removes a member (step %s) only if quorum is preserved and the local etcd is stopped',
     (kind) => {
       expectForEveryStep(
         kind,
@@ -359,21 +359,21 @@ describe('for every observed state', () => {
     },
   );
 
-  it("removeMember removes only this node's member", () => {
+  it("removes only this node's member during a repair", () => {
     expectForEveryStep('removeMember', (state, { id: gone }) => {
       const entry = known(state).members.find((each) => each.id === gone);
       return entry?.node === 'etcd2';
     });
   });
 
-  it('addMember requires that the old entry is gone, no other member is joining and quorum exists', () => {
+  it('adds a member only if the old entry is gone, no other member is joining and quorum exists', () => {
     expectForEveryStep(
       'addMember',
       (state) => failing(guardAdd(known(state), state, state.journal!.oldId as MemberId)).length === 0,
     );
   });
 
-  it('data is quarantined only if its member entry is gone and etcd is stopped', () => {
+  it('quarantines data only if its member entry is gone and etcd is stopped', () => {
     expectForEveryStep('quarantineData', (state) => {
       const gone = !known(state).members.some(({ id: each }) => each === state.journal!.oldId);
       const strange = state.journal!.newId !== undefined;
@@ -385,7 +385,7 @@ describe('for every observed state', () => {
     });
   });
 
-  it('startJoin runs only without a WAL, for an unstarted entry that every peer lists', () => {
+  it('starts a joining etcd only without a WAL, and for an unstarted member entry that every peer lists', () => {
     expectForEveryStep('startJoin', (state, { id: entry }) => {
       const { local, members } = known(state);
       return (
@@ -398,7 +398,7 @@ describe('for every observed state', () => {
     });
   });
 
-  it('etcd starts only on data that belongs to this cluster and member and is not behind', () => {
+  it('starts etcd only on data that belongs to this cluster and member and has not been rolled back', () => {
     expectForEveryStep('startEtcd', (state) => {
       const { wal } = state.data;
       const mine =
@@ -411,11 +411,11 @@ describe('for every observed state', () => {
     });
   });
 
-  it('promotion preserves quorum in the enlarged cluster', () => {
+  it('promotes a learner only if the enlarged cluster has quorum', () => {
     expectForEveryStep('promote', (state, { id: learner }) => guardPromote(known(state), learner!).ok);
   });
 
-  it('a running etcd is restarted only if the other voters have quorum', () => {
+  it('restarts a running etcd only if the other voters have quorum', () => {
     expectForEveryStep('restartEtcd', (state) => guardQuorumWithout(known(state), id(2)).ok);
   });
 });

@@ -83,7 +83,7 @@ function simulate(random: () => number): readonly Stop[] {
   return stops;
 }
 
-it('every agent stops its member, based on a poll that began after the previous stop finished', () => {
+it('without the cluster lock, agents stop their members one at a time, each using a poll begun after the previous stop', () => {
   fc.assert(
     fc.property(fc.integer(), (seed) => {
       const stops = simulate(seededRandom(seed));

@@ -17,25 +17,25 @@ const repairing = { intent: 'repairing' } as const;
 const mayStop = (peers: ObservedState['peers'], own = old, known = running) =>
   guardPrecedence({ me: { ...observed().me, node: 'etcd1' }, peers, cluster: known }, own).ok;
 
-describe('without a lock', () => {
-  it('an agent proceeds immediately if no peer has a claim', () => {
+describe('when the cluster lock is unavailable and agents announce their intent to stop a member', () => {
+  it('an agent stops its member immediately if no peer has announced a stop', () => {
     expect(mayStop([peer(0), peer(2)], fresh)).toBe(true);
     expect(mayStop([peer(0, { ...repairing, paused: true }), peer(2)], fresh)).toBe(true);
   });
 
-  it('if two agents have claims, the first by name proceeds once its claim has had time to propagate', () => {
+  it('if two agents announce a stop, the first by name proceeds once its announcement has had time to propagate', () => {
     expect(mayStop([peer(0, { intent: 'rejoin' }), peer(2)])).toBe(false);
     expect(mayStop([peer(0), peer(2, repairing)])).toBe(true);
     expect(mayStop([peer(0), peer(2, repairing)], fresh)).toBe(false);
   });
 
-  it('an unhealthy member takes precedence over a serving one, regardless of name', () => {
+  it('an unhealthy member is stopped before a serving one, regardless of name', () => {
     expect(mayStop([peer(0), peer(2, { ...repairing, etcd: 'unhealthy' })])).toBe(false);
     expect(mayStop([peer(0, repairing), peer(2)], { claim: 'ofSilent', forMs: 10_000 })).toBe(true);
     expect(mayStop([peer(0, repairing), peer(2)], { claim: 'ofSilent', forMs: 0 })).toBe(false);
   });
 
-  it('a single failed read on either member does not change precedence', () => {
+  it('a single failed read on either member does not change which one is stopped first', () => {
     expect(mayStop([peer(0, repairing), peer(2)], old, cluster([0, 1, 2], [0, 2]))).toBe(false);
     expect(mayStop([peer(0, repairing), peer(2)], old, cluster([0, 1, 2], [1, 2]))).toBe(false);
   });
@@ -46,7 +46,7 @@ describe('without a lock', () => {
     expect(mayStop([peer(0, repairing), peer(2)], fresh, { ...running, members: joining })).toBe(true);
   });
 
-  it('an unreachable or newly started agent blocks others while its etcd is healthy', () => {
+  it('an unreachable or newly started agent blocks stops on other nodes while its etcd is healthy', () => {
     const silent = { node: 'etcd2', kind: 'silent', why: 'timeout', forMs: 9_000 } as const;
     for (const unknownPeer of [silent, peer(2, { bootstrapId: null })]) {
       expect(mayStop([peer(0), unknownPeer])).toBe(false);
@@ -54,13 +54,13 @@ describe('without a lock', () => {
     }
   });
 
-  it("an operator's restart yields to every claim", () => {
+  it('a restart requested by an operator waits for any peer that has announced a stop', () => {
     expect(mayStop([peer(0), peer(2, repairing)], noClaim)).toBe(false);
     expect(mayStop([peer(0), peer(2)], noClaim)).toBe(true);
   });
 });
 
-describe('a reported claim', () => {
+describe("an agent's announcement that it will stop its member", () => {
   const { view } = peer(0, repairing) as Extract<ReturnType<typeof peer>, { kind: 'up' }>;
 
   it("keeps its age while etcd's health flaps, so that the agent does not wait indefinitely", () => {
@@ -72,7 +72,7 @@ describe('a reported claim', () => {
     expect(claim.reported(11_000)).toEqual({ claim: 'ofServing', forMs: 10_000 });
   });
 
-  it('restarts from age zero after a pause', () => {
+  it('restarts from age zero after healing was paused', () => {
     const claim = new ReportedClaim();
     claim.report(claimOf(view), 1_000);
     claim.report(claimOf({ ...view, paused: true }), 2_000);
@@ -82,7 +82,7 @@ describe('a reported claim', () => {
   });
 });
 
-it('LockRefusals reports how long the lock has been refused, and resets 10 s after the last refusal', () => {
+it('the agent tracks how long etcd has refused the cluster lock, and resets the duration 10 s after the last refusal', () => {
   const refusals = new LockRefusals();
   expect(refusals.forMs(1_000)).toBeUndefined();
   refusals.note(20_000);

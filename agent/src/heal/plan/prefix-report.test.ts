@@ -2,7 +2,7 @@ import { agentEventSchema } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
 import { prefixReport } from './prefix-report.js';
 
-it('fits the longest prefixes into an event without truncating one', () => {
+it('the full-quota event stays within its size limit without truncating a key prefix, even for the longest prefixes', () => {
   const prefix = '\\xff'.repeat(48);
   const prefixes = Array.from({ length: 5 }, () => ({ prefix, keys: 1e7, bytes: 2e9, estimated: true }));
   const { text, evidence } = prefixReport({ prefixes, complete: false });

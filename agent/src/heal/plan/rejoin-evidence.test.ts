@@ -5,7 +5,7 @@ import { planHeal } from './plan-heal.js';
 import { cluster, id, member, observed, peer, silent, stopped, wiped } from './testdata/observed-states.js';
 import { me, stepOf, waits } from './testdata/plan-assertions.js';
 
-describe('missing data', () => {
+describe('missing etcd data on the local node', () => {
   it("triggers a repair of the node's member", () => {
     expect(planHeal(wiped())).toMatchObject({
       decision: { rule: 'rejoinDataGone', step: { kind: 'beginRepair', oldId: id(2) } },
@@ -43,7 +43,7 @@ describe('missing data', () => {
     waits(wiped({ data: { ...wiped().data, fileSystem: 'other' } }), /accept-disk/);
   });
 
-  it('announces the intent to rejoin but waits while the cluster is unreadable', () => {
+  it('makes the agent announce to its peers that it will rejoin, but the repair waits while the cluster is unreadable', () => {
     const state = wiped({ cluster: { kind: 'unknown', why: 'no leader', answering: 2 } });
     waits(state, /no leader/);
     expect(planHeal(state).intent).toBe('rejoin');
@@ -131,7 +131,7 @@ describe('missing data', () => {
     waits(wiped({ service: manualStop }), /stopped manually and its WAL is missing/);
   });
 
-  it('announces the intent to rejoin during agent startup, but not during a pause', () => {
+  it('makes the agent announce that it will rejoin even right after agent startup, but not while healing is paused', () => {
     const pause = { until: '2026-11-25T13:00:00Z', reason: 'r', by: 'b' };
     expect(planHeal(wiped({ pause })).intent).toBe('none');
     expect(planHeal(wiped({ watchedMs: 1_000 })).intent).toBe('rejoin');
@@ -164,7 +164,7 @@ describe('an externally removed member', () => {
     waits(gone({ ...unwanted, service: stopped().service }), /removed intentionally: generation 9/);
   });
 
-  it('stays stopped without access to etcd once its peers have dropped it from the topology', () => {
+  it('is stopped and stays stopped if peer agents report it as removed from the topology, even if etcd is unreachable', () => {
     const dropped: Partial<ObservedState> = {
       me: me({ unwantedBy: 'generation 9 does not want this node' }),
       cluster: { kind: 'unknown', why: 'the connection was closed', answering: 0 },

@@ -13,7 +13,7 @@ function wrong(change: Partial<Wrong>, more: Partial<ObservedState> = {}): Obser
   });
 }
 
-it('a voter stored as a learner in the database has its row rewritten if the mismatch persists', () => {
+it("a voter that etcd's database persistently records as a learner has its member record rewritten", () => {
   expect(planHeal(wrong({})).decision?.step).toEqual({ kind: 'writeRow', id: id(1) });
   expect(planHeal(wrong({}, { durations: { rowsWrong: 200 } }))).toMatchObject({
     decision: undefined,
@@ -21,20 +21,20 @@ it('a voter stored as a learner in the database has its row rewritten if the mis
   });
 });
 
-it("stale rows of removed members are cleared by rewriting a voter's row", () => {
+it("stale records of removed members in etcd's database are cleared by rewriting a voter's record", () => {
   expect(planHeal(wrong({ learners: [], former: [id(7)] })).decision?.step).toEqual({
     kind: 'writeRow',
     id: id(0),
   });
 });
 
-it('wrong rows are only reported if this etcd version cannot rewrite them', () => {
+it("incorrect member records in etcd's database are only reported if this etcd version cannot rewrite them", () => {
   const plan = planHeal(wrong({ writes: false }));
   expect(plan.decision).toBeUndefined();
   expect(plan.waiting).toMatchObject([{ rule: 'memberRows', evidence: { learners: 1, former: 0 } }]);
 });
 
-it('no row is written if the member list is unavailable or shows the member as a learner', () => {
+it("no member record in etcd's database is rewritten if the member list is unavailable or also shows a learner", () => {
   const unknown: ObservedState['cluster'] = { kind: 'unknown', why: 'no quorum', answering: 1 };
   expect(planHeal(wrong({}, { cluster: unknown })).decision).toBeUndefined();
   const known = cluster([0, 1, 2], [0, 1, 2]);

@@ -56,19 +56,19 @@ function after(local: Local, step: Step): Local {
   }
 }
 
-describe('for every observation', () => {
-  it('the enumeration is complete and produces every step kind', () => {
+describe("the steps that follow etcd's first start, for every possible local state", () => {
+  it('the test enumerates all states, and every kind of step occurs', () => {
     expect(all).toHaveLength(2 * 5 * 2 * 4 * 4 * 2 * 2);
     expect(new Set(planned.flatMap(({ decided }) => kinds(decided)))).toEqual(
       new Set(['recordBegun', 'flipConf', 'removePermit']),
     );
   });
 
-  it('etcd.conf is not switched to "existing" unless the member has its own WAL', () => {
+  it('the initial cluster state in etcd.conf is not switched to "existing" unless the member has its own WAL', () => {
     expect(violations((local, decided) => !does(decided, 'flipConf') || ourWal(local))).toEqual([]);
   });
 
-  it('etcd.conf is switched from "new" to "existing" as soon as the member has its own WAL', () => {
+  it('the initial cluster state in etcd.conf is switched from "new" to "existing" as soon as the member has its own WAL', () => {
     expect(
       violations(
         (local, decided) =>
@@ -77,7 +77,7 @@ describe('for every observation', () => {
     ).toEqual([]);
   });
 
-  it('the first-start permit is removed once a WAL exists', () => {
+  it('the file that permits etcd to start without data is removed once a WAL exists', () => {
     expect(
       violations(
         (local, decided) =>
@@ -86,7 +86,7 @@ describe('for every observation', () => {
     ).toEqual([]);
   });
 
-  it('the first-start permit is removed if etcd is not starting', () => {
+  it('the file that permits etcd to start without data is removed if etcd is not starting', () => {
     expect(
       violations(
         (local, decided) => !(local.firstStartPermit && !local.etcdMoves) || does(decided, 'removePermit'),
@@ -94,7 +94,7 @@ describe('for every observation', () => {
     ).toEqual([]);
   });
 
-  it('the first-start permit is kept, with a reported wait, while etcd is starting without a WAL', () => {
+  it('the file that permits etcd to start without data is kept, with a reported wait, while etcd is starting without a WAL', () => {
     const underWay = planned.filter(
       ({ local }) => local.firstStartPermit && local.etcdMoves && !local.dataDir.hasWal,
     );
@@ -108,13 +108,13 @@ describe('for every observation', () => {
     }
   });
 
-  it('no removal is planned if there is no first-start permit', () => {
+  it('the file that permits etcd to start without data is not planned for removal if it does not exist', () => {
     expect(violations((local, decided) => local.firstStartPermit || !does(decided, 'removePermit'))).toEqual(
       [],
     );
   });
 
-  it('the stage "begun" is recorded exactly when the member has its own WAL and the stage differs', () => {
+  it('the data directory is recorded as in use exactly when the member has its own WAL and this is not yet recorded', () => {
     expect(
       violations(
         (local, decided) => does(decided, 'recordBegun') === (ourWal(local) && local.stage !== 'begun'),
@@ -122,7 +122,7 @@ describe('for every observation', () => {
     ).toEqual([]);
   });
 
-  it('a foreign, missing, empty or unknown data directory leads only to removal of the permit', () => {
+  it('if the data directory is foreign, missing, empty or unknown, the only possible step revokes the permit to start without data', () => {
     expect(
       violations(
         (local, decided) =>
@@ -131,7 +131,7 @@ describe('for every observation', () => {
     ).toEqual([]);
   });
 
-  it('the stage is recorded first, then etcd.conf is switched, then the permit is removed', () => {
+  it('the data directory is recorded as in use, then etcd.conf is set to "existing", then the permit to start empty is removed', () => {
     const order = ['recordBegun', 'flipConf', 'removePermit'];
     expect(
       violations((_local, decided) => {
@@ -176,7 +176,7 @@ describe('after a crash between any two steps', () => {
     }
   });
 
-  it('the permit is never removed while etcd.conf says "new" or the stage is "claimed"', () => {
+  it('the permit to start without data is never removed while etcd.conf says "new" or the new WAL is not yet recorded', () => {
     for (const { local, decided } of planned) {
       if (!local.hasSpec || !ourWal(local) || !local.firstStartPermit) continue;
       let seen = local;

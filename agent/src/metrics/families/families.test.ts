@@ -95,7 +95,7 @@ test.each([
   });
 });
 
-test('a stale observation and a removed node report no health', () => {
+test('no health metrics are exported if the last observation is stale or the node has been removed', () => {
   for (const change of [
     { assessment: assessment({}, [1, 2, 3], 121_000) },
     { spec: { ...spec, unwanted: ['etcd2'] } },
@@ -105,7 +105,7 @@ test('a stale observation and a removed node report no health', () => {
     ).toEqual([]);
 });
 
-test('only known waits become labels, and only some require an operator', () => {
+test('only known reasons for blocked healing become metric labels, and only some of them signal that an operator is needed', () => {
   const wait = (rule: string, cause?: string) => ({ rule, reason: '', ...(cause && { cause }) });
   const passing = metrics({ localWaits: [wait('startEtcd', 'stoppedByHand'), wait('anythingElse')] });
   expect(passing).toMatchObject({ 'repair_blocked startEtcd stoppedByHand false': 1, person_needed: 0 });
@@ -122,7 +122,7 @@ test('the first of several CA certificates to expire is reported, and degrades t
   });
 });
 
-test('snapshots are overdue only if no node can have a recent one', () => {
+test('the metrics report snapshots as overdue only if no node has a recent one, assuming an unreachable node may have one', () => {
   const none = peer(1, { snapshotAgeMs: null });
   const overdue = (peers: ObservedState['peers'], change: Partial<MetricFacts> = {}) =>
     metrics({ spec: scheduled, assessment: assessment({ peers }), ...change })['snapshot_overdue local'];
@@ -134,7 +134,7 @@ test('snapshots are overdue only if no node can have a recent one', () => {
   expect(overdue([none, silent(3)], { snapshot: { ageMs: null, isFailing: true } })).toBe(1);
 });
 
-test('uploads report their age, and are overdue after failing for two intervals', () => {
+test('the metrics report the age of the last uploaded snapshot, and uploads as overdue after two intervals of failure', () => {
   const uploads = (hours: number) =>
     ({
       newest: { takenAt: ago(5).toISOString() },

@@ -22,7 +22,7 @@ function conf(edit: Partial<RehearsedSettings>): string {
   );
 }
 
-test('a throwaway etcd gets the real options, but no real path or address', () => {
+test('a temporary etcd that tests a configuration gets the real options, but no real path or address', () => {
   const text = conf({
     options: {
       ETCD_MAX_TXN_OPS: '256',
@@ -34,13 +34,13 @@ test('a throwaway etcd gets the real options, but no real path or address', () =
   expect(text).not.toMatch(/192\.0\.2|\/live/);
 });
 
-test('a throwaway etcd sends no traces to the default collector', () => {
+test('a temporary etcd that tests a configuration sends no traces to the default collector', () => {
   expect(conf({ options: { ETCD_ENABLE_DISTRIBUTED_TRACING: 'true' } })).toContain(
     'ETCD_DISTRIBUTED_TRACING_ADDRESS="127.0.0.1:40002"',
   );
 });
 
-test('timing that etcd would reject is refused, even though the election timeout is overridden', () => {
+test('an election timeout that etcd would reject is refused, even though the temporary test etcd overrides it', () => {
   expect(conf({})).toContain('ETCD_ELECTION_TIMEOUT="50"');
   expect(() => conf({ electionTimeout: 2000 })).toThrow(
     expect.objectContaining({

@@ -27,7 +27,7 @@ const rewrite = (atHour: number, ...settings: string[]) =>
     copy: `/copy/${atHour}`,
   });
 
-test('the report covers the last 24 hours', () => {
+test('the report of etcd files that other programs rewrote covers the last 24 hours', () => {
   const events = [rewrite(75, 'ETCD_OLD'), rewrite(77, 'ETCD_B'), rewrite(99, 'ETCD_A', 'ETCD_B')];
   expect(rewrittenFiles(events, current)).toEqual([
     {
@@ -43,7 +43,7 @@ test('the report covers the last 24 hours', () => {
   ]);
 });
 
-test('an older change is listed only while it is in effect', () => {
+test('a file rewritten more than 24 hours ago is listed only while it still needs to be restored or etcd needs a restart', () => {
   const events = [rewrite(1, 'ETCD_A')];
   expect(rewrittenFiles(events, current)).toEqual([]);
   expect(rewrittenFiles(events, { ...current, unrestored: [conf] })).toMatchObject([
@@ -54,7 +54,7 @@ test('an older change is listed only while it is in effect', () => {
   ]);
 });
 
-test("a pending restart for the agent's own change is not attributed to the rewrite", () => {
+test("a restart that is pending for the agent's own change is not attributed to another program's rewrite of etcd.conf", () => {
   const other = { ...current, running: { ...running, confDigest: 'older' } };
   expect(rewrittenFiles([rewrite(99, 'ETCD_A')], other)).toMatchObject([{ restartPending: false }]);
 });
@@ -63,7 +63,7 @@ test.each([
   [89, false],
   [91, true],
   [93, false],
-])('a drop-in was missing from hour 90 to 92: etcd started at hour %i needs a restart: %s', (at, pending) => {
+])('if a drop-in was missing from hour 90 to 92, an etcd started at hour %i needs a restart: %s', (at, pending) => {
   const events = [
     event({ kind: 'deleted', path: dropIn, changedMs: 90 * hour }),
     event({ kind: 'restored', path: dropIn, changedMs: 92 * hour }),
@@ -73,7 +73,7 @@ test.each([
   );
 });
 
-test('a drop-in that was restored without an event does not require restarts forever', () => {
+test('a deleted drop-in requires an etcd restart only while it is missing if no event records when it was restored', () => {
   const events = [event({ kind: 'deleted', path: dropIn, changedMs: 90 * hour })];
   const later = { ...current, running: { ...running, startedMs: 91 * hour } };
   expect(rewrittenFiles(events, later)).toMatchObject([{ restartPending: false }]);
@@ -82,7 +82,7 @@ test('a drop-in that was restored without an event does not require restarts for
   ]);
 });
 
-test('an event lists only setting names, and stays within the limits of the protocol', () => {
+test('the event for a rewritten file lists only etcd setting names, no other content, and stays within the size limits', () => {
   const many = Array.from({ length: 300 }, (_, at) => `ETCD_SETTING_${at}`);
   const recorded = rewrite(99, 'MHcCAQEEIsecret', ...many);
   expect(JSON.stringify(recorded)).not.toContain('secret');

@@ -28,7 +28,7 @@ it.each<[string, Partial<TrialFacts>, RegExp]>([
   ['repeated exits', { observed: crashing(2) }, /bad value/],
   ['a member that serves no write', { failingMs: 600_000 }, /not served a write/],
   ['an alarm after the quota was lowered', { observed: full, lowersQuota: true }, /NOSPACE/],
-])('rolls back for %s', (_name, change, reason) => {
+])('a new etcd configuration is rolled back if it is followed by %s', (_name, change, reason) => {
   expect(planRollback(facts(change))).toMatch(reason);
 });
 
@@ -39,11 +39,11 @@ it.each<[string, Partial<TrialFacts>]>([
   ['a slow start on a large database', { failingMs: 600_000, databaseBytes: 8e9 }],
   ['an alarm that the change did not cause', { observed: full }],
   ['a host that has lost its previous address', { observed: crashing(3), hasPreviousAddress: false }],
-])('does not roll back for %s', (_name, change) => {
+])('a new etcd configuration is not rolled back in the case of %s', (_name, change) => {
   expect(planRollback(facts(change))).toBeUndefined();
 });
 
-it('does not count time without a quorum against the configuration', () => {
+it('time without a quorum does not count toward the timeout for rolling back a new configuration', () => {
   expect(canServe(observed())).toBe(true);
   expect(canServe(observed({ cluster: { kind: 'unknown', why: '', answering: 1 } }))).toBe(false);
 });
@@ -55,7 +55,7 @@ it.each([
   ['a minor upgrade with a member of unknown version', '3.6.17', '3.5.0', ['3.6.17', undefined], false],
   ['a single member before the cluster version rose', '3.6.17', '3.5.0', [], true],
   ['a single member after it rose', '3.6.17', '3.6.0', [], false],
-])('reverts a binary only while etcd allows it: %s', (_name, installed, cluster, others, reverts) => {
+])('a failing etcd upgrade is rolled back only while the cluster version allows the previous binary: %s', (_name, installed, cluster, others, reverts) => {
   const versions = { previous: '3.5.32', installed, cluster, others };
   expect(planRollback(facts({ observed: crashing(3), versions })) !== undefined).toBe(reverts);
 });

@@ -90,13 +90,13 @@ it.each<[string, SnapshotSituation, RegExp]>([
     situation(node('a', null), [], { watchedMs: 5_000 }),
     /monitored the cluster for only 5 s/,
   ],
-])('decides whether to take a snapshot if %s', (_what, given, said) => {
+])('an agent decides whether to take a scheduled snapshot or wait if %s', (_what, given, said) => {
   const decision = planSnapshot(given);
   const mark = decision.kind === 'take' ? 'take' : decision.notable ? 'notable' : 'wait';
   expect(`${mark}: ${decision.why}`).toMatch(said);
 });
 
-it('exactly one agent takes a snapshot when it is due, and every agent would an hour later', () => {
+it('exactly one agent takes a snapshot when it is due, and every agent would if it were an hour overdue', () => {
   const candidates = fc.uniqueArray(
     fc.record({
       node: fc.constantFrom('a', 'b', 'c', 'd', 'e'),

@@ -9,12 +9,12 @@ const snapshot = (name: string, revision: number, more: Partial<RemoteSnapshot> 
   ...more,
 });
 
-test('keeps the highest revisions, whatever times the names claim', () => {
+test('pruning the bucket keeps the snapshots with the highest revisions, regardless of the times in their names', () => {
   const listed = [snapshot('2099', 1), snapshot('2026', 2), snapshot('1970', 3)];
   expect(remoteSnapshotsToPrune(listed, '1970', 2)).toEqual(['2099']);
 });
 
-test("orders equal revisions by the server's clock", () => {
+test("pruning the bucket orders snapshots with equal revisions by the storage server's timestamps", () => {
   const listed = [
     snapshot('a', 5, { modifiedMs: 3 }),
     snapshot('b', 5, { modifiedMs: 1 }),

@@ -48,14 +48,14 @@ test('a flapping problem is reported only once', () => {
   expect(replay([...times(6, down('a')), none, down('a'), none, down('a')])).toEqual([fired]);
 });
 
-test('a problem stays open while it cannot be observed, and is resolved after an agent restart', () => {
+test('a notified problem stays open while its state is unknown and across an agent restart, and is resolved once it clears', () => {
   const unknown: Findings = { ...none, nodeUnreachable: 'unknown' };
   expect(
     replay([...times(6, down('a')), ...times(3, unknown), 'restart', undefined, down('a'), none, none]),
   ).toEqual([fired, '13 resolved prod/nodeUnreachable/a']);
 });
 
-test('a problem can shorten the delay', () => {
+test('a problem with its own shorter delay, such as quorum loss, is notified before the default delay', () => {
   const findings = {
     ...none,
     quorumLost: [{ ...problem, delayMsMax: minuteMs }],

@@ -74,7 +74,7 @@ test('only an agent that reaches no other agent names its own node as a possible
   expect(findings(withPeer).quorumLost).toMatchObject([{ summary: expect.not.stringContaining('etcd2') }]);
 });
 
-test('a lost quorum is reported even if another rule hides it from the healing plan', () => {
+test("a lost quorum is notified even if the agent's healing is waiting on something else, such as missing local data", () => {
   const state = wiped({ cluster: noQuorum, peers: [silent(1), silent(3)] });
   expect(planHeal(state).waiting.map(({ rule }) => rule)).not.toContain('quorumLost');
   expect(present(state)).toContain('quorumLost');
@@ -96,7 +96,7 @@ test('a repair is a problem only if it needs an operator or takes more than 30 m
   expect(findings(newDisk).repairBlocked).toMatchObject([{ next: 'coordinator explain etcd2' }]);
 });
 
-test('a pause or a command hides stopped hosts and members, but not a lost quorum', () => {
+test('while healing is paused or a command is changing the cluster, stopped hosts and members are not notified, but lost quorum is', () => {
   const pause = { until: later, reason: 'rack maintenance', by: 'ops' };
   expect(present({ ...hostDown, pause })).toEqual([]);
   expect(present(hostDown, { isChanging: true })).toEqual([]);
@@ -123,7 +123,7 @@ test('a full quota is a cluster-wide problem whose message names no key prefix',
   expect(JSON.stringify(findings(observed(), { waiting }))).not.toContain('customers');
 });
 
-test('a rollback and an expiring certificate are per-node problems', () => {
+test('a configuration rollback and an expiring certificate are reported as problems of a specific node', () => {
   const waiting = [{ rule: 'rolledBack', reason: 'etcd exited' }];
   const expiring = [{ name: 'peer', notAfter: later }];
   expect(present(observed(), { waiting, expiring })).toEqual([

@@ -22,7 +22,7 @@ const names = [
   ...(Object.keys(situationAdvice) as (keyof typeof situationAdvice)[]),
 ];
 
-describe('advice for a situation has a cause and valid commands', () => {
+describe('the advice for each known problem states a cause and suggests valid commands', () => {
   it.each(names)('%s', (name) => {
     const { cause, next } = adviceOn(name, about);
     expect(cause).toMatch(/[^.\s]$/);
@@ -101,7 +101,7 @@ type UnionToIntersection<U> = (U extends unknown ? (each: U) => void : never) ex
   ? I
   : never;
 
-describe('a refusal has a next step with valid commands', () => {
+describe('each reason for refusing a command comes with a next step whose commands are valid', () => {
   beforeEach(() => setCommandArgs(['recover']));
   afterEach(() => setCommandArgs([]));
 
@@ -119,8 +119,8 @@ describe('a refusal has a next step with valid commands', () => {
   });
 });
 
-describe('advice for a waiting agent', () => {
-  it('is selected by cause, or by rule if the cause is missing or unknown', () => {
+describe('advice for an agent whose healing is blocked', () => {
+  it('is selected by the reported cause, or by the blocked action if the cause is missing or unknown', () => {
     const masked = adviceOn('masked', about);
     const start = adviceOn('startEtcd', about);
     expect(adviceOnWait({ rule: 'startEtcd', cause: 'masked' }, about)).toEqual(masked);

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import { adviceOnWait } from './advice.js';
 
-it.each([undefined, 'noRetention'])('a reported prefix reaches data list unchanged (cause %s)', (cause) => {
+it.each([undefined, 'noRetention'])('full-quota advice quotes a key prefix so that the shell passes it unchanged to the data list command (cause %s)', (cause) => {
   const prefix = `/it's $(echo a) "b" \\x1b;*/`;
   const evidence = { prefix1: prefix, usage1: '1 MiB in 2 keys' };
   const { next } = adviceOnWait({ rule: 'quotaFull', cause, evidence }, { node: 'etcd0' })!;

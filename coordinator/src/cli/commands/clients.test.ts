@@ -63,7 +63,7 @@ async function rowsIn(hours: number) {
   return certificateRows(await clientRows(state, now), now);
 }
 
-it('a replaced certificate is reported until it expires or is revoked, and its key stays usable', async () => {
+it('after a client certificate is reissued with the same key, the old one is reported until it expires or is revoked', async () => {
   await init();
   expect(await issue({ expiry: '100h' })).not.toContain('warning');
   const key = readFileSync(path('app/client-key.pem'), 'utf8');
@@ -79,7 +79,7 @@ it('a replaced certificate is reported until it expires or is revoked, and its k
   expect(readFileSync(path('app/client-key.pem'), 'utf8')).toBe(key);
 });
 
-it('a certificate of a dropped CA is untrusted until it is reissued', async () => {
+it('a client certificate from a CA that has been replaced is listed as untrusted until it is reissued', async () => {
   await init();
   await issue();
   const { certificate, key } = await newCa();
@@ -102,12 +102,12 @@ it.each([
   ['patroni', 'reload Patroni'],
   ['prometheus', 'reload Prometheus'],
   [undefined, 'restart app'],
-] as const)('the steps for %s include loading the files', async (program, step) => {
+] as const)('after issuing a client certificate for %s, the next steps say to copy the files and then restart or reload the client', async (program, step) => {
   await init();
   expect(await issue({ program })).toMatch(new RegExp(`^copy .*\n${step}`));
 });
 
-it('warns if a signer ignores --expiry, and writes nothing if it fails', async () => {
+it('warns if an external signer ignores --expiry, and writes no files if the signer fails', async () => {
   await initWithCompany(`signer: [${path('sign')}]`);
   expect(await issue({ expiry: '100h' })).toContain('valid for 720h instead of --expiry 100h');
   writeFileSync(path('sign'), '#!/bin/sh\nexit 1\n');

@@ -148,7 +148,7 @@ describe('advice for the operator', () => {
   });
 
   it.each(['a read-only file system', 'File system full'])(
-    'does not suggest accept-disk if the etcd error contains: %s',
+    'does not suggest the accept-disk command if the etcd error contains: %s',
     (words) => {
       const reason = `start 3 in 4 s: open /var/lib/etcd/member/wal: ${words}`;
       expect(text({}, { waiting: [{ rule: 'startEtcd', reason }] })).not.toContain('accept-disk');
@@ -220,6 +220,6 @@ it('the healing table includes unreachable nodes, and a line for each wait and p
   ]);
 });
 
-it('a failed guard is shown as an uppercase NO', () => {
+it('a failed safety check is shown as an uppercase NO', () => {
   expect(guardTable([{ guard: 'quorum', ok: false, reason: 'r' }])).toBe('GUARD   OK  REASON\nquorum  NO  r');
 });

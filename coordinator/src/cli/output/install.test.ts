@@ -7,7 +7,7 @@ test.each([
   ['etcd.active inactive', / bootstrap$/],
   ['etcd.active active', / adopt take\b/],
   ['etcd.running 1', / adopt take\b/],
-])('after install on a host with %s, the last hint is %s', (line, hint) => {
+])('after an installation on a host that reports "%s", the suggested next command matches %s', (line, hint) => {
   const reading = parseProbe(`probe begin 1\nprobe ${line}\nprobe end 1\n`);
   if (reading.kind !== 'probe') throw new Error(reading.why);
   const outcome = { version: '1', before: undefined, done: [], kept: [], failure: undefined };

@@ -23,7 +23,7 @@ it('a slow agent is not treated as a host that is down or has moved', () => {
   expect(advice).not.toMatch(/back online|new addresses/);
 });
 
-it('neither the plan nor the result promises a snapshot of a survivor whose etcd does not start', () => {
+it("the recover command's plan and result promise no snapshot of a surviving node whose etcd does not start", () => {
   const survivors = [node(0, 5, { committed: 90 }), node(1, 5, { committed: 80, etcd: 'stopped' })];
   const plan = planRecover(
     situation([...survivors, ...[2, 3, 4].map((at) => node(at, 5, 'wiped'))]),
@@ -35,7 +35,7 @@ it('neither the plan nor the result promises a snapshot of a survivor whose etcd
   ]);
 });
 
-it('an invalid --from lists the survivors in a comment, without shell pipe characters', () => {
+it('recover --from with an invalid node lists the surviving nodes in a shell comment, without pipe characters', () => {
   const plan = { kind: 'noSuchSurvivor', from: 'n2', survivors: ['n0', 'n1'] } as const;
   expect(() => requireReport('c1', plan)).toThrow(
     expect.objectContaining({

@@ -41,7 +41,7 @@ test.each([
   ['dropping', ['certs rotate-ca']],
   ['finishing', ['certs rotate-ca --finish']],
   ['aborting', ['certs rotate-ca --abort']],
-] as const)('a rotation in stage %s with a pending restart advises %j', (stage, commands) => {
+] as const)('during a CA rotation in stage %s with a pending restart, the status command suggests %j', (stage, commands) => {
   const rotation = atStage({ startedAt: '', former: { etcd: 'key' } }, stage);
   const status = {
     ...{ verdict: 'ok', record: {}, rotation, trust: { next: [] }, snapshots: { overdue: false } },
@@ -55,7 +55,7 @@ test.each([
   );
 });
 
-test('before a bootstrap, adopt take is suggested only if etcd already runs on a host', () => {
+test('before a bootstrap, the "adopt take" command is suggested only if etcd already runs on a host', () => {
   const first = (state: string) =>
     statusNotes(
       { trust: { next: [] }, agents: [{ ...agent('n1'), state }] } as unknown as ClusterStatus,

@@ -11,7 +11,7 @@ function answerTo(keys: string | undefined): Promise<string> {
   return answer;
 }
 
-it('returns the typed line', async () => {
+it('a terminal prompt returns the typed line', async () => {
   expect(await answerTo('yes\r')).toBe('yes');
 });
 
@@ -20,6 +20,6 @@ it.each([
   ['Ctrl-D', '\u0004'],
   ['a hangup', undefined],
   ['Ctrl-C after a letter', 'y\u0003'],
-])('%s exits with 130', async (_name, keys) => {
+])('%s at a terminal prompt exits with code 130', async (_name, keys) => {
   await expect(answerTo(keys)).rejects.toMatchObject({ exitCode: 130 });
 });

@@ -10,7 +10,7 @@ const sections = new Map(
 );
 const { rules } = ruleFile('prod').groups[0]!;
 
-it('has no section for an alert that does not exist', () => {
+it('the alerts page has exactly one section for each alerting rule', () => {
   expect([...sections.keys()].sort()).toEqual(rules.map(({ alert }) => alert.toLowerCase()).sort());
 });
 

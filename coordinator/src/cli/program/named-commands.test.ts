@@ -69,7 +69,7 @@ function withoutState(text: string): string[] {
   return text.split('\n').filter((line) => spelled.test(line) && !isOther.test(line));
 }
 
-it('every command printed by the source uses coordinator(), which adds --state', () => {
+it('every suggested command in the source code is built with the helper that adds --state', () => {
   const printing = files(join(root, 'coordinator/src'), /(?<!\.test)\.ts$/).filter(
     (path) => !/src\/(cli\/program|base\/advice)\/|topology\/template\.ts$/.test(path),
   );

@@ -46,7 +46,7 @@ test('subscribers learn that the data is stale while an observation hangs', asyn
   expect(isStale(documents.at(-1)!)).toBe(true);
 });
 
-test('a single failure is not reported, and a persistent one is shown with the last data', async () => {
+test('a single failure to observe the cluster is not reported, and repeated failures are shown with the last known status', async () => {
   const { probe, documents, subscribe } = setUp();
   const failure = new Failure({ exit: 'usage', what: 'gone', next: 'one\ntwo' });
   probe.observe.mockRejectedValueOnce(failure);
@@ -63,7 +63,7 @@ test('a single failure is not reported, and a persistent one is shown with the l
   expect(documents.at(-1)!.error).toBeNull();
 });
 
-test('init is not suggested for a cluster whose state directory has disappeared', async () => {
+test('the init command is not suggested if the state directory disappears while the cluster is being watched', async () => {
   const { probe, documents, subscribe } = setUp();
   subscribe();
   const next = 'coordinator init -f cluster.yaml\ncoordinator state import FILE';

@@ -42,7 +42,7 @@ const withEscapes = (document: LiveDocument): LiveDocument => {
   );
 };
 
-describe('in a terminal', () => {
+describe('the live status view in a terminal', () => {
   test('every frame fills the window exactly', () => {
     const sizes = fc.record({
       columns: fc.integer({ min: 1, max: 200 }),
@@ -105,8 +105,8 @@ test.each(Object.entries(liveSamples))(
   },
 );
 
-describe('in a pipe', () => {
-  test('ages, durations and sizes are not changes', () => {
+describe('the live status view in a pipe', () => {
+  test('prints nothing new if only ages, durations and sizes have changed', () => {
     const print = changePrinter('table');
     expect(print(starting, undefined)).toBe('');
     expect(print(partition, status)).toContain(partition.cluster!.headline);
@@ -127,7 +127,7 @@ describe('in a pipe', () => {
   });
 
   test.each(['json', 'yaml'] as const)(
-    '%s has one document per change, and stale data is never a Status',
+    '%s output has one document per change, and stale data has the kind StatusUnknown instead of Status',
     (format) => {
       const print = changePrinter(format);
       const text = [healthy, healthy, stale, stale, noQuorum]
@@ -160,7 +160,7 @@ test('no step is suggested while a command changes the cluster, unless the quoru
   expect(adviceOf(notes, 'noQuorum', 'restart')).toEqual([note, step]);
 });
 
-test("an agent's activity says whether its wait needs an operator", () => {
+test('the live status view shows whether a waiting agent needs an operator', () => {
   const waitingFor = (rule: string) =>
     activityOf(healStatusOf('n0', { waiting: [{ rule, reason: 'x' }] }), new Date());
   expect(waitingFor('newDisk')).toMatchObject({ kind: 'waiting', needsPerson: true });

@@ -20,7 +20,7 @@ function setUp() {
   return { clock, access, get, signIn };
 }
 
-test('a link works once, and again only in the browser that used it', () => {
+test('a dashboard sign-in link works once, and after that only in the browser that used it', () => {
   const { get, signIn } = setUp();
   const { link, base, cookie, attributes } = signIn();
   expect(attributes).toBe(`${cookie}; Path=${base}; HttpOnly; SameSite=Strict`);
@@ -29,11 +29,11 @@ test('a link works once, and again only in the browser that used it', () => {
   expect(get(base, { cookie: `other=1; ${cookie}` })).toEqual({ kind: 'serve', file: 'index.html' });
 });
 
-test('a link fits on one line of an 80-column terminal, so that it can be copied intact', () => {
+test('a sign-in link fits on one line of an 80-column terminal, so that it can be copied intact', () => {
   expect(`http://127.0.0.1:65535${new Access().newLink()}`.length).toBeLessThan(80);
 });
 
-test('a new link replaces an unused one, expires, and leaves existing sessions valid', () => {
+test('a new sign-in link invalidates an unused one and later expires, while existing sessions stay valid', () => {
   const { clock, access, get, signIn } = setUp();
   const { base, cookie } = signIn();
   const [replaced, newest] = [access.newLink(), access.newLink()];
@@ -55,7 +55,7 @@ test("a request without this server's cookie is refused and does not reveal the 
 });
 
 test.each(['localhost:9000', '127.0.0.1:9000', '[::1]:9000', 'localhost'])(
-  'a tunnel from %s is accepted',
+  'a sign-in through a forwarded local port, with the Host header %s, is accepted',
   (host) => {
     const { access, get } = setUp();
     expect(
@@ -75,7 +75,7 @@ test.each([
   [403, { 'sec-fetch-site': 'same-site' }, 'GET'],
   [405, {}, 'POST'],
   [405, {}, 'HEAD'],
-])('returns %i for headers %j and method %s without consuming the link', (status, headers, method) => {
+])('returns %i for headers %j and method %s without consuming the sign-in link', (status, headers, method) => {
   const { access, get, signIn } = setUp();
   const { cookie } = signIn();
   const link = access.newLink();

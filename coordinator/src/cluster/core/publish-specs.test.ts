@@ -27,7 +27,7 @@ async function setUp(generations: readonly number[] = [3, 3, 3]) {
   return { cluster, record, sent, onDisk, links };
 }
 
-describe('publishing specs', () => {
+describe("publishing each node's configuration (spec) to the agents", () => {
   it('sends nothing and keeps the generation if nothing changed', async () => {
     const { cluster, record, sent, links } = await setUp();
     const published = await publish(cluster, record, fakeConnections(links));
@@ -75,7 +75,7 @@ describe('publishing specs', () => {
     expect([(await readClusterRecord(cluster.state))?.unwanted, sent, kept]).toEqual([[], [], false]);
   });
 
-  it('skips a re-enrolled node and suggests bootstrap, which also issues its certificates', async () => {
+  it('skips a re-enrolled node and suggests the bootstrap command, which also issues its certificates', async () => {
     const { cluster, record, sent, links } = await setUp([3, 3, 0]);
     const { missed } = await publish(cluster, { ...record, unwanted: ['n0'] }, fakeConnections(links));
     expect(sent.map(({ node }) => node)).toEqual(['n0', 'n1']);

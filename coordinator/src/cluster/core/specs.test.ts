@@ -31,7 +31,7 @@ function inputsOf(written: unknown, token = 'c1-0123456789abcdef'): SpecInputs {
   };
 }
 
-describe('the specs of any valid topology', () => {
+describe('the per-node configurations (specs) generated from any valid topology', () => {
   it('include the maintenance policy only if it is configured, and it is not an etcd setting', () => {
     fc.assert(
       fc.property(validTopology, (written) => {

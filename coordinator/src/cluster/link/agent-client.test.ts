@@ -18,7 +18,7 @@ function unanswered(pongs: () => number, method: 'operation.look' | 'operation.s
   return failed;
 }
 
-test('a long read gets two minutes, and an agent that answers pings is reported as slow', async () => {
+test('a long-running request times out after two minutes, and an agent that still answers pings is reported as slow', async () => {
   const failed = unanswered(Date.now, 'operation.look');
   await vi.advanceTimersByTimeAsync(119_000);
   expect(failed).not.toHaveBeenCalled();

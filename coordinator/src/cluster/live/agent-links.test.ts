@@ -36,7 +36,7 @@ function setUp() {
   return { world, dial, links, reach, connected };
 }
 
-test("a link is reused after its user closes it, and reports the agent's current generation", async () => {
+test("a connection to an agent is reused after its caller closes it, and reports the agent's current configuration generation", async () => {
   const { world, dial, reach } = setUp();
   (await reach()).links[0]!.close();
   world.generation = 2;
@@ -44,7 +44,7 @@ test("a link is reused after its user closes it, and reports the agent's current
   expect([dial.mock.calls.length, world.open]).toEqual([1, 1]);
 });
 
-test('a link is replaced when it is old, is closed by the agent, or the certificate or address changes', async () => {
+test('a connection to an agent is replaced when it is old, the agent closes it, or the certificate or address changes', async () => {
   const { world, dial, links, reach } = setUp();
   await reach();
   world.nowMs += liveLimits.reuseMs;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { LiveSession } from './live-session.js';
 
-test('an expensive result is reused, but only once it is usable', async () => {
+test('the live status view caches an expensive lookup, such as the quota, only once it returns a usable value', async () => {
   const session = new LiveSession('unused');
   const answers = [undefined, 1, 2];
   const read = () =>

@@ -30,7 +30,7 @@ function setUp() {
   return { world, connections, member };
 }
 
-test('observations share a connection and a test write until the connection is old', async () => {
+test('successive status polls reuse one etcd connection and the result of one test write until the connection is old', async () => {
   const { world, connections, member } = setUp();
   for (const stepMs of [0, 2_000, 2_000, liveLimits.reuseMs]) {
     world.nowMs += stepMs;

@@ -10,7 +10,7 @@ test.each([
   ['silent', 'silent', 'down'],
   ['silent', 'unknown', 'down'],
   ['unknown', 'unknown', 'unknown'],
-] as const)('a link with agent %s and etcd %s is %s', (agent, etcd, state) => {
+] as const)("if a node sees a peer's agent as %s and its etcd as %s, the network link between them is shown as %s", (agent, etcd, state) => {
   expect(linkState({ agent, etcd })).toBe(state);
 });
 

@@ -11,7 +11,7 @@ function summary(...rows: Row[]) {
   return mergeAcrossNodes(summarizeEvents(events.reverse())).reverse();
 }
 
-test('each step of a repair is one entry with its reason, without internal names or brief waits', () => {
+test('each step of a repair is one timeline entry with its reason, without internal names or brief waits', () => {
   expect(
     summary(
       [0, 'waiting', 'rejoinDataGone', 'the WAL has been missing for 0.1 s'],
@@ -31,7 +31,7 @@ test('each step of a repair is one entry with its reason, without internal names
   ]);
 });
 
-test("a long wait remains, and another node's step completes nothing", () => {
+test("a long wait stays in the timeline, and a step that finishes on another node does not complete this node's entry", () => {
   expect(
     summary(
       [0, 'waiting', 'startEtcd', 'the unit is masked'],

@@ -45,7 +45,7 @@ async function emptyState(): Promise<StateDir> {
   return StateDir.openWithoutLock(dir);
 }
 
-test("events are merged on the coordinator's clock, and remain while their agent fails", async () => {
+test("agents' events are ordered after correcting for clock offsets, and stay in the timeline if their agent becomes unreachable", async () => {
   const timeline = new Timeline();
   await timeline.readEvents([agent(0, [10, 30]), agent(1, [80], { offsetMs: 60_000 })]);
   await timeline.readEvents([
@@ -55,7 +55,7 @@ test("events are merged on the coordinator's clock, and remain while their agent
   expect(texts(timeline)).toEqual(['40', '30', '80', '10']);
 });
 
-test('the events of a reinstalled agent are read from the start, and a renewal duplicates none', async () => {
+test("the events of a reinstalled agent are read from the start, and renewing an agent's certificate duplicates none", async () => {
   const timeline = new Timeline();
   await timeline.readEvents([agent(0, [1])]);
   await timeline.readEvents([agent(0, [5, 6], { certificate: 'b' })]);
@@ -83,7 +83,7 @@ test('only the newest entries are kept', async () => {
   expect(texts(timeline)[0]).toBe('1499');
 });
 
-test('an unfinished command is running only while the state is locked, and its details are omitted', async () => {
+test('an unfinished command is shown as running while the state directory is locked, otherwise as failed, and without its details', async () => {
   const [state, timeline] = [await emptyState(), new Timeline()];
   const lines = [
     { at: at(1), by: 'root', action: 'token', outcome: 'ok', detail: { tokenId: 'private' } },
@@ -96,7 +96,7 @@ test('an unfinished command is running only while the state is locked, and its d
   expect(JSON.stringify(timeline.entries(true))).not.toContain('private');
 });
 
-test('an incomplete commit is reported instead of being completed under the lock', async () => {
+test('opening the state directory without its lock fails on an interrupted write instead of completing that write', async () => {
   const state = await emptyState();
   await state.writeJson([{ path: 'new', text: 'x' }], 'commit.json');
   await expect(StateDir.openWithoutLock(state.path)).rejects.toMatchObject({ parts: { exit: 'failed' } });

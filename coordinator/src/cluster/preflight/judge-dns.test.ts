@@ -31,7 +31,7 @@ it('accepts names that resolve to their hosts, even to different addresses of th
   expect(problems({ 'b.test': ['10.1.0.2'] }, {}, [['10.0.0.1'], ['10.0.0.2', '10.1.0.2']])).toEqual([]);
 });
 
-it('reports the host on which a name is missing, is loopback or differs', () => {
+it("reports the host on which a node's DNS name does not resolve, resolves to loopback or resolves to a different address", () => {
   expect(problems({ 'b.test': [] }, {})).toEqual(['a b.test unresolved']);
   expect(problems({ 'a.test': ['127.0.1.1'] }, {})).toEqual(['a a.test loopback']);
   expect(problems({ 'b.test': ['10.0.0.9'] }, {})).toEqual(['a b.test differs']);
@@ -48,6 +48,6 @@ it('accepts loopback only if all nodes run on one machine', () => {
   expect(problems(loopback, loopback)).toHaveLength(4);
 });
 
-it('requires agents that can resolve names', () => {
+it('reports an agent that is too old to check DNS names', () => {
   expect(dnsProblems([{ nodeAddress: nodes[0]!, report: undefined }])).toMatchObject([{ kind: 'oldAgent' }]);
 });

@@ -25,7 +25,7 @@ it('reports nothing for a host without SELinux, firewalld, fapolicyd or FIPS mod
   expect(judged({})).toEqual([]);
 });
 
-it('tolerates an older agent', async () => {
+it('skips the security checks if the agent is too old to support them', async () => {
   const call = () => Promise.reject(new Fault('unknownMethod', 'preflight.security'));
   expect(await querySecurity({ nodeAddress: {}, call } as unknown as NodeLink, [])).toBeUndefined();
 });
@@ -36,7 +36,7 @@ it('fails for a mislabeled etcd only if SELinux is enforcing', () => {
   expect(selinux({ actual: 'lib_t' }, { mode: 'permissive' })[0]![1]).toBe('warn');
 });
 
-it('warns about a label that a relabel would undo', () => {
+it('warns about an SELinux label that a relabel of the file system would undo', () => {
   expect(selinux({ path: '/usr/local/lib/my etcd', byPolicy: 'lib_t', needed: 'bin_t' })).toEqual([
     [
       'selinux',
@@ -46,7 +46,7 @@ it('warns about a label that a relabel would undo', () => {
   ]);
 });
 
-it('leaves a new data directory to the agent, unless semanage is missing', () => {
+it('accepts a new data directory that the agent will label for SELinux, and warns if semanage is missing', () => {
   const label = {
     role: 'data',
     path: '/data',
@@ -71,7 +71,7 @@ it('reports a wrong SELinux boolean and an etcd that runs in the wrong domain', 
   ]);
 });
 
-it('fails for a closed port only if another node cannot reach it', () => {
+it('a port closed in firewalld is a warning, and a failure only if another node cannot reach it', () => {
   const firewalld: SecurityFacts['firewalld'] = {
     ports: [
       { door: 'agent', port: 2400, zone: 'work', state: 'open' },

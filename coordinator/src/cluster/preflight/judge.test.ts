@@ -184,7 +184,7 @@ describe('preflight', () => {
     expect(problemsWith({}, { ...running, etcdVersion: '3.4.23' })).toEqual([]);
   });
 
-  it('warns about the remaining members while a running cluster is being upgraded', () => {
+  it('warns about the members that still run the old version while a cluster is being upgraded', () => {
     const running = { bootstrapId, etcdVersion: '3.5.16', completedAt: '2026-01-01T00:00:00.000Z' };
     const findings = problemsWith(found('3.5.30'), running);
     expect(findings.map(({ node, result, next }) => [node, result, next])).toEqual(
@@ -396,7 +396,7 @@ describe('preflight', () => {
     ['flags', 'warn', '/usr/lib/systemd/system/etcd.service passes --name --data-dir --listen-client-urls'],
     ['configFile', 'warn', '/etc/systemd/system/etcd.service passes --config-file'],
     ['unknown', 'fail', 'etcd.service is masked'],
-  ] as const)('reports a distribution unit of style %s as "%s", with details', (style, result, detail) => {
+  ] as const)('rates an existing etcd.service with the configuration style "%s" as "%s", with details', (style, result, detail) => {
     const service = { ...goodFacts('').service, unit: { style, detail } };
     const [finding, ...more] = problemsWith({ facts: { service } });
     expect(more).toEqual([]);
@@ -406,7 +406,7 @@ describe('preflight', () => {
   });
 
   it.each(['environment', 'flags'] as const)(
-    'fails if an etcd.service of style %s is already running, because it would keep its own data',
+    'fails if an etcd.service configured through %s is already running, because it would keep its own data',
     (style) => {
       const service = {
         ...goodFacts('').service,
@@ -419,7 +419,7 @@ describe('preflight', () => {
     },
   );
 
-  it('suggests adopting a running etcd before stopping it or moving its data, until a cluster exists', () => {
+  it('suggests adopting a running etcd rather than stopping it or moving its data, but only before a cluster is bootstrapped', () => {
     const service = { ...goodFacts('').service, state: { kind: 'active', pid: 7 } as const };
     const facts = { service, dataDir: { kind: 'foreign', why: 'another WAL' } as const };
     const [unit, dataDir] = problemsWith({ facts });

@@ -18,7 +18,7 @@ test.each([
   [5, 4, 1],
   [5, 3, 0],
   [5, 2, 0],
-])('in a cluster of %i nodes, a restore on %i tolerates the loss of %i', (all, participating, expected) => {
+])('in a cluster of %i nodes, a restore on %i of them can continue after losing %i', (all, participating, expected) => {
   expect(dispensable(all, participating)).toBe(expected);
 });
 
@@ -26,7 +26,7 @@ test('removed nodes do not count toward the majority', () => {
   expect(dispensable(5, 3, { unwanted: ['etcd3', 'etcd4'] })).toBe(1);
 });
 
-test('an undo and an address change need every participant', () => {
+test('undoing a restore and changing member addresses cannot continue without every participating node', () => {
   expect(dispensable(3, 3, {}, 'undo')).toBe(0);
   expect(dispensable(3, 3, { readdressing: { topology: '' } })).toBe(0);
 });

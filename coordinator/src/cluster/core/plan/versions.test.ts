@@ -13,6 +13,6 @@ it.each<[string, (string | undefined)[], string, string]>([
   ["one member's version is unknown", ['3.5.36', undefined, '3.5.36'], '3.4.23', 'unchanged'],
   ['a package has a suffix', ['3.4.23+dfsg', '3.4.23+dfsg', '3.4.23+dfsg'], '3.4.23', 'unchanged'],
   ['there are no members', [], '3.4.23', 'unchanged'],
-])('if %s (%j), the recorded version is %s (%s)', (_, running, expected) => {
+])('if %s (members run %j), the etcd version recorded for the cluster is %s (%s)', (_, running, expected) => {
   expect(versionToRecord('3.4.23', running)).toBe(expected);
 });
