@@ -8,7 +8,7 @@ import { compiledFiles } from './compiled.mjs';
 
 const source = Buffer.from(`console.log(process.argv[2], new Error('').stack.split('\\n')[1].trim());`);
 
-test('compiled code is reproducible, and the packaged program runs with it', async () => {
+test('the V8 code cache is built reproducibly, and the packaged program runs with it', async () => {
   const files = await compiledFiles({ 'main.cjs': source }, process.execPath);
   expect(files.map(({ path }) => path)).toEqual([
     'bundle/start.cjs',
@@ -28,7 +28,7 @@ test('compiled code is reproducible, and the packaged program runs with it', asy
   }
 });
 
-test('a bundle runs with its own compiled code, and never with that of another version', async () => {
+test('a bundle loads its own V8 code cache, and ignores one left by another version', async () => {
   const build = (word) => compiledFiles({ 'main.cjs': `console.log('${word}')` }, process.execPath);
   const [[start, , oldCode], [, bundle, code]] = await Promise.all([build('old'), build('new')]);
   const folder = mkdtempSync(join(tmpdir(), 'compiled-'));
@@ -45,11 +45,11 @@ test('a bundle runs with its own compiled code, and never with that of another v
   }
 });
 
-test('no compiled code is packaged if the target Node.js cannot run', async () => {
+test('no V8 code cache is packaged if the target Node.js binary cannot run', async () => {
   expect(await compiledFiles({ 'main.cjs': source }, '/nonexistent/node')).toEqual([]);
 });
 
-test('help and a plain status command run their own bundles', async () => {
+test('the launcher loads dedicated bundles for help and the plain status command, and the main bundle for other commands', async () => {
   const sources = Object.fromEntries(
     ['main', 'status', 'help'].map((name) => [`${name}.cjs`, `console.log('${name}')`]),
   );

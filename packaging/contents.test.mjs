@@ -252,7 +252,7 @@ describe.each([
     expect(readFileSync(key, 'utf8')).toBe('a key');
   });
 
-  test('mentions only per-user state directories if the system one does not exist', () => {
+  test('mentions only per-user state directories on removal if the system-wide state directory does not exist', () => {
     const said = removed(join(work, 'none'), removal);
     expect(said).not.toContain(work);
     expect(said).toContain('in .local/state/etcd-coordinator');

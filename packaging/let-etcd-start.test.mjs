@@ -41,7 +41,7 @@ function settings(text) {
 
 const isClearanceCondition = (line) => line.includes('clear%%ed');
 
-test('removal drops only the disk verification condition and still blocks a start on an empty directory', () => {
+test("removing the agent package lets etcd start without the agent's approval, but still not on an empty data directory", () => {
   writeFileSync(dropIn, written());
   writeFileSync(clearance, '');
   expect(settings(written()).filter(isClearanceCondition)).toHaveLength(6);
@@ -53,7 +53,7 @@ test('removal drops only the disk verification condition and still blocks a star
   expect(after.split('\n')[0]).toBe(written().split('\n')[0]);
 });
 
-test("removal also drops the conditions from an older agent's drop-in", () => {
+test('removing the agent package also deletes the approval checks from an etcd drop-in written by an older agent', () => {
   const path = clearance.replace('%', '%%');
   const kept = ['[Unit]', 'ConditionPathExists=|/run/etcd-agent/may-start-empty'];
   const removed = [`ConditionPathExists=${path}`, `ExecCondition=+/bin/sh -c '{ read -r boot; } <"${path}"'`];
@@ -63,13 +63,13 @@ test("removal also drops the conditions from an older agent's drop-in", () => {
   expect(settings(readFileSync(dropIn, 'utf8'))).toEqual(kept);
 });
 
-test('removal drops the disk verification condition if etcd is running', () => {
+test("removing the agent package while etcd is running deletes the checks that require the agent's approval to start", () => {
   writeFileSync(dropIn, written());
   remove(true);
   expect(settings(readFileSync(dropIn, 'utf8')).filter(isClearanceCondition)).toEqual([]);
 });
 
-test('a stopped etcd with an unverified disk stays blocked, and the command to unblock it is printed', () => {
+test('after the agent package is removed, a stopped etcd whose data was not approved stays blocked, and an unblock command is printed', () => {
   writeFileSync(dropIn, written());
   const output = remove(false);
   expect(readFileSync(dropIn, 'utf8')).toBe(written());
@@ -77,7 +77,7 @@ test('a stopped etcd with an unverified disk stays blocked, and the command to u
   expect(settings(readFileSync(`${dropIn}.without-agent`, 'utf8')).filter(isClearanceCondition)).toEqual([]);
 });
 
-test('removal changes nothing if the drop-in is missing or lacks the condition', () => {
+test("removing the agent package changes nothing if the etcd drop-in is missing or has no check for the agent's approval", () => {
   expect(remove(false)).toBe('');
   expect(readdirSync(folder)).toEqual([]);
   writeFileSync(dropIn, written().replace(/^# BEGIN.*^# END.*?\n/ms, ''));

@@ -21,7 +21,7 @@ it('a failure prints a command that reruns only that test, even if its title has
   expect(new RegExp(given[2]).test(name)).toBe(true);
 });
 
-it('a failed job prints a command that reruns the whole file with the same rotation and etcd version', () => {
+it('a failed CI job prints a command that reruns the whole file with the same --rotation option and etcd version', () => {
   vi.stubEnv('ETCD_AGENT_TEST_COMMAND', 'npm run test:all -- --rotation 7');
   vi.stubEnv('ETCD_AGENT_TEST_ETCD', '3.4.23');
   expect(tellFailed('test/hosts/a.test.ts', 'one step').split('\n').at(-1)).toBe(

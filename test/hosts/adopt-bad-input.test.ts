@@ -50,20 +50,20 @@ function refuseBadInput(lab: Lab): void {
 
   scenario.startsCluster(adoption, debian);
 
-  test('take is refused while a host has no agent', async () => {
+  test('the adopt take command is refused while a host has no agent', async () => {
     await inspectAndInit(lab, adoption.cluster.admin);
     await installAgents(lab, 'etcd0', 'etcd1');
     await expectRefusal('hostNotInspected', 5);
     await installAgents(lab, 'etcd2');
   });
 
-  test('take is refused if a host runs two etcd processes', async () => {
+  test('the adopt take command is refused if a host runs two etcd processes', async () => {
     await startOtherCluster(second, 'http://127.0.0.1:2383', 'http://127.0.0.1:2382');
     await expectRefusal('severalEtcds');
     await second.must('systemctl', 'stop', 'other');
   });
 
-  test('take is refused while the cluster has a learner', async () => {
+  test('the adopt take command is refused while the cluster has a learner', async () => {
     const { admin } = adoption.cluster;
     // etcd accepts a new member only after all members have been connected for five seconds.
     const id = await until('etcd adds the learner', 60_000, async () => {
@@ -82,7 +82,7 @@ function refuseBadInput(lab: Lab): void {
     await mustEtcdctl(admin, 'member', 'remove', id);
   });
 
-  test('take is refused if a member is unhealthy, or if another cluster answers at its URLs', async () => {
+  test('the adopt take command is refused if a member is unhealthy, or if another cluster answers at its URLs', async () => {
     await third.must('systemctl', 'stop', 'etcd');
     await expectRefusal('memberUnhealthy');
     // The writer must not write to the other cluster.
@@ -96,7 +96,7 @@ function refuseBadInput(lab: Lab): void {
     adoption.writer.reconfigure(application);
   });
 
-  test('take is refused if a configuration file changed after etcd started, until etcd is restarted', async () => {
+  test('the adopt take command is refused if a configuration file changed after etcd started, until etcd is restarted', async () => {
     for (const host of lab.hosts)
       await host.must('sh', '-c', 'sleep 1; echo ETCD_MAX_TXN_OPS=256 >> /etc/default/etcd');
     await expectRefusal('fileChanged');

@@ -69,7 +69,7 @@ function adoptDebian(lab: Lab): void {
   scenario.takesAllAndFinishes(adoption);
   scenario.repairsWipedMember(adoption, third);
 
-  test('members switch to TLS, and clients are not affected', async () => {
+  test('peer traffic of the adopted plaintext cluster switches to TLS, and the members keep their identities', async () => {
     expect(await adoption.hardeningLeft()).toEqual([
       'etcd.plaintext',
       'etcd.plaintext.advertise',

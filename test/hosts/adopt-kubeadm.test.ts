@@ -21,7 +21,7 @@ function adoptKubeadm(lab: Lab): void {
   scenario.startsCluster(adoption, kubeadm);
   scenario.installsAgents(adoption, { caKeyOnHost: 1, sharedCa: 3, stackedControlPlane: 0 });
 
-  test('a stacked control plane is refused with the reason', async () => {
+  test('adoption is refused, naming kube-apiserver, if an etcd host also runs the Kubernetes control plane', async () => {
     await kubeadmPhase(second, 'control-plane', 'apiserver');
     const { stderr } = await adoption.expect(6, ...adoption.adopt('take', '--yes'));
     expect(stderr).toContain('kube-apiserver');
@@ -29,7 +29,7 @@ function adoptKubeadm(lab: Lab): void {
     await scenario.expectUntaken(adoption);
   });
 
-  test('the hosts have no etcd binary, so take is refused until etcd install provides one', async () => {
+  test('adoption is refused on hosts without an etcd binary, and the error suggests the etcd install command', async () => {
     const { stderr } = await adoption.expect(6, ...adoption.adopt('take', '--yes'));
     expect(stderr).toContain('etcd install');
     const { file, sha256 } = etcdArchive(adoption.operator.dir, '3.6.18');
@@ -44,7 +44,7 @@ function adoptKubeadm(lab: Lab): void {
   scenario.takesAllAndFinishes(adoption);
   scenario.repairsWipedMember(adoption, second);
 
-  test('hardening replaces the one-year certificates, and the metrics port stays open', async () => {
+  test("after adoption, kubeadm's one-year certificates are replaced with newly issued ones, and the metrics port stays open", async () => {
     expect(await adoption.hardeningLeft()).toEqual([
       'caKeyOnHost',
       'pki.adopted.keepCertificates',

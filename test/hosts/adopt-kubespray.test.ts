@@ -22,7 +22,7 @@ function adoptKubespray(lab: Lab): void {
   scenario.takesAndUndoesOneNode(adoption, first);
   survivesPowerCut(adoption, second);
 
-  test('a taken node returns after a reboot while the others are untaken', async () => {
+  test('an adopted node comes back healthy after a reboot while the other nodes are not yet adopted', async () => {
     await second.shutDown();
     await second.boot();
     await endpointsHealthy(lab, adoption.cluster.admin);
@@ -32,7 +32,7 @@ function adoptKubespray(lab: Lab): void {
   scenario.takesAllAndFinishes(adoption);
   scenario.repairsWipedMember(adoption, third);
 
-  test('restart, a changed setting, certs renew and member replace work before any hardening', async () => {
+  test("a rolling restart, a setting change, certificate renewal and member replacement work with Kubespray's certificate setup", async () => {
     const pids = await scenario.etcdPids(adoption);
     await adoption.expect(0, 'restart', '--yes');
     for (const [at, pid] of (await scenario.etcdPids(adoption)).entries()) expect(pid).not.toBe(pids[at]);
@@ -43,7 +43,7 @@ function adoptKubespray(lab: Lab): void {
     expect((await adoption.members())[0]!.id).not.toBe(adoption.original[0]!.id);
   });
 
-  test('a snapshot is saved and restored, and the application keeps its certificate', async () => {
+  test('after a snapshot restore of the adopted cluster, the application reads the restored data with its existing certificate', async () => {
     const { application } = adoption.cluster;
     await mustEtcdctl(application, 'put', 'restored', 'before');
     await adoption.expect(0, 'snapshot', 'save', 'backup.db');
@@ -55,7 +55,7 @@ function adoptKubespray(lab: Lab): void {
     adoption.writer = new Writer(application, '/restored/');
   });
 
-  test('the certificates are hardened one setting at a time', async () => {
+  test("Kubespray's certificates are replaced first, and its CA stops being trusted for peers in a separate step", async () => {
     await adoption.harden('pki.adopted.keepCertificates');
     expect(await adoption.hardeningLeft()).toEqual(['caKeyOnHost', 'pki.adopted.trustPeerCa', 'v2Api']);
     await adoption.harden('pki.adopted');

@@ -44,7 +44,7 @@ function adoptWithoutCaKey(lab: Lab): void {
   scenario.installsAgents(adoption, { caKeyOnHost: 0 });
   scenario.takesAllAndFinishes(adoption);
 
-  test('renewal, bootstrap, member replace and refused changes keep the server certificates', async () => {
+  test('without the original CA key, the adopted server certificates survive renewal, bootstrap, member replacement and refused changes', async () => {
     expectKept();
     const renewal = JSON.parse((await adoption.expect(0, 'certs', 'renew', '-o', 'json')).stdout);
     expect(renewal.kept).toHaveLength(3);
@@ -64,7 +64,7 @@ function adoptWithoutCaKey(lab: Lab): void {
     expect((await etcdctl(client, '--command-timeout=3s', 'get', 'a')).code).not.toBe(0);
   });
 
-  test('hardening waits for every agent, and resumes after an interruption', async () => {
+  test('replacing the adopted certificates and CAs fails while an agent is down, and resumes after an interruption', async () => {
     const previous = adoption.cluster.application;
     const tls = await adoption.issue('application');
     adoption.writer.reconfigure({ ...previous, tls });
@@ -105,7 +105,7 @@ function adoptWithoutCaKey(lab: Lab): void {
     expect(await adoption.hardeningLeft()).toEqual(['etcd.plaintext', 'v2Api']);
   });
 
-  test('a removed setting cannot be restored, and the CAs can be rotated', async () => {
+  test('once the original CAs are dropped, trusting the old peer CA again is refused, and the new CAs can be rotated', async () => {
     await expectRefused(['pki', 'adopted'], { trustPeerCa: true });
     await adoption.expect(0, 'certs', 'rotate-ca', '--yes');
   });

@@ -32,7 +32,7 @@ function adoptOtherUnit(lab: Lab): void {
     host.must('sh', '-ec', `cd /etc/systemd/system; ${script}; systemctl daemon-reload`);
   const files = async () => (await footprint(lab, cluster)).filter((line) => !/ \w+=/.test(line));
 
-  test('the members run as etcd3.service', async () => {
+  test('a cluster to adopt is set up with its members running as etcd3.service and the WAL on a separate mount', async () => {
     cluster = { ...(await kubespray(lab)), dataDirs: ['/var/lib/etcd', '/mnt/wal'] };
     const convert = `systemctl disable --now etcd; mv etcd.service etcd3.service
       sed -i '/^.Unit.$/a Conflicts=etcd.service' etcd3.service
@@ -45,7 +45,7 @@ function adoptOtherUnit(lab: Lab): void {
     writer = new Writer(cluster.application);
   });
 
-  test('a service that would stop with etcd is refused', async () => {
+  test('adoption is refused if another running service requires the old etcd unit and would stop with it', async () => {
     await units(
       second,
       `printf '[Unit]\\nRequires=etcd3.service\\n[Service]\\nExecStart=/bin/sleep 999\\n' >app.service; systemctl start app`,
@@ -54,7 +54,7 @@ function adoptOtherUnit(lab: Lab): void {
     await units(second, 'systemctl stop app; rm app.service');
   });
 
-  test('a node whose etcd does not start under the agent is restored, and so is the state directory', async () => {
+  test("if etcd fails to start under the agent during adoption, the node's files and the coordinator's state are rolled back", async () => {
     await units(
       first,
       `mkdir etcd.service.d; printf '[Service]\\nInaccessiblePaths=/mnt/wal\\n' >etcd.service.d/broken.conf`,
@@ -69,7 +69,7 @@ function adoptOtherUnit(lab: Lab): void {
     original = await files();
   });
 
-  test('a partly taken cluster reports no false alarms, and allows snapshots but no changes', async () => {
+  test('a partly adopted cluster raises no false alarms and allows snapshots, but refuses restarts and resets', async () => {
     await adopt(0, 'take', 'etcd1');
     expect((await coordinator(3, 'status')).json()).toMatchObject({
       adoption: { stage: 'taking', taken: ['etcd1'] },
@@ -90,7 +90,7 @@ function adoptOtherUnit(lab: Lab): void {
     ).toEqual([]);
   });
 
-  test('a restart does not move the WAL, and an outdated export can undo all nodes', async () => {
+  test('after a rolling restart, the adopt undo command restores the original files of all nodes, even from an outdated state export', async () => {
     const passphrase = ['--passphrase-file', join(runDir, 'passphrase')];
     writeFileSync(passphrase[1]!, 'correct horse battery staple');
     await coordinator(0, 'state', 'export', 'state.sealed', ...passphrase);
@@ -102,7 +102,7 @@ function adoptOtherUnit(lab: Lab): void {
     expect(await files()).toEqual(original);
   });
 
-  test('after finish, the previous unit cannot start, and a replaced member keeps its WAL disk', async () => {
+  test('after the adoption is finished, the old unit is masked, and a replaced member keeps its WAL on the separate disk', async () => {
     await adopt(0, 'take');
     await coordinator(0, 'adopt', 'finish', '--yes');
     for (const verb of ['enable', 'restart'])

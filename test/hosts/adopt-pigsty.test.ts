@@ -19,7 +19,7 @@ function adoptPigsty(lab: Lab): void {
   scenario.installsAgents(adoption, { caKeyOnHost: 0, authenticationDisabled: 0 });
   scenario.takesAndUndoesOneNode(adoption, first);
 
-  test("all nodes are taken and undone, and the agents' etcd user is removed", async () => {
+  test('undoing the adoption of all nodes restores the hosts and removes the etcd user account created for the agents', async () => {
     await adoption.expect(0, ...adoption.adopt('take', '--yes'));
     await adoption.writer.verify();
     await adoption.expect(0, ...adoption.adopt('undo', '--yes'));
@@ -30,7 +30,7 @@ function adoptPigsty(lab: Lab): void {
   scenario.takesAllAndFinishes(adoption);
   scenario.repairsWipedMember(adoption, third);
 
-  test('after the application has new files, hardening removes the previous CA', async () => {
+  test('after the application switches to a new certificate, the original CA is dropped and its client certificates are rejected', async () => {
     expect(await adoption.hardeningLeft()).toEqual([
       'etcd.clientCertificates',
       'pki.adopted.keepCertificates',
@@ -47,7 +47,7 @@ function adoptPigsty(lab: Lab): void {
     expect(await adoption.hardeningLeft()).toEqual(['etcd.clientCertificates']);
   });
 
-  test('etcd then identifies clients by certificate, and the password login still works', async () => {
+  test('client certificate authentication can then be enabled while the application still logs in with its password', async () => {
     await adoption.harden('etcd.clientCertificates');
     expect(await adoption.hardeningLeft()).toEqual([]);
   });

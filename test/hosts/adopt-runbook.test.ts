@@ -58,7 +58,7 @@ function adoptRunbook(lab: Lab): void {
   scenario.takesAllAndFinishes(adoption, (command) => type(`adopt ${command}`));
   scenario.repairsWipedMember(adoption, third);
 
-  test('one apply gives each node its own keys, separates the peer CA and closes the plaintext port', async () => {
+  test('one apply command gives each adopted node its own key, separates the peer CA and closes the plaintext port', async () => {
     expect(await adoption.hardeningLeft()).toEqual([
       'caKeyOnHost',
       'etcd.plaintext',

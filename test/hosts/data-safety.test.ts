@@ -111,7 +111,7 @@ function defineTests(lab: Lab): void {
         );
     });
 
-    test('no test restore leaves files behind, even if the agent is killed during one', async () => {
+    test('the trial restore that verifies a snapshot leaves no files behind, even if the agent is killed during it', async () => {
       const host = await until('a test restore', partMsMax, async () => {
         const found = lab.hosts.find((each) => existsSync(each.path(`${snapshots}/trial/data/member`)));
         return found === undefined ? { notYet: 'none' } : { value: found };
@@ -162,7 +162,7 @@ function defineTests(lab: Lab): void {
   });
 
   describe('maintenance', () => {
-    test('compact and defrag restart no member, and quota set restarts every member', async () => {
+    test('the compact and defrag commands restart no member, and the quota set command restarts every member', async () => {
       for (const each of ['b', 'b', 'b']) await etcdctl(etcd0, 'put', 'app/a', each);
       const before = await Promise.all(lab.hosts.map((host) => mainPid(host, 'etcd')));
       await coordinator(0, 'compact', '--yes');
@@ -176,7 +176,7 @@ function defineTests(lab: Lab): void {
       expect(await keys()).toBe('app/a b');
     });
 
-    test('an offline defragmentation blocks starts, survives a power cut and keeps the file owner', async () => {
+    test('etcd cannot start during an offline defragmentation, the member recovers from a power cut in it, and the database keeps its owner', async () => {
       const [tool, hold] = ['/usr/bin/etcdctl', '/run/hold-defrag'];
       const big = Array.from({ length: 17 }, (_, at) => `big/${at}`);
       const credentials =
@@ -232,7 +232,7 @@ function defineTests(lab: Lab): void {
       expect(await keys()).toBe('app/a kept');
     });
 
-    test('undo brings back the writes made after the snapshot', async () => {
+    test('the restore undo command brings back the writes made after the snapshot', async () => {
       await coordinator(0, 'restore', 'undo', ...confirmed);
       expect(await keys()).toBe('app/a later app/z later');
     });
@@ -266,7 +266,7 @@ function defineTests(lab: Lab): void {
   describe('all hosts lose power, one is reinstalled and another loses its data', () => {
     let cutMs = 0;
 
-    test('token --replace and recover are refused until the reinstalled host is given up', async () => {
+    test("replacing the reinstalled host's join token and recovering the cluster are refused without --give-up for that host", async () => {
       const ids = await waitForHealthyCluster(lab);
       application = new Application(lab, { pauseMs: 250 });
       for (const host of lab.hosts) await application.waitForWrite(host, 0, 60_000);
@@ -291,7 +291,7 @@ function defineTests(lab: Lab): void {
       expect(refused.stdout).toContain('etcd1 cannot be reached');
     });
 
-    test('recover resumes after a power cut on the survivor, and the reinstalled host then joins', async () => {
+    test('the recover command resumes after a power cut on the only host with data, and the reinstalled host then joins', async () => {
       const recover = ['recover', '--give-up', 'etcd1'];
       const { stdout } = await coordinator(0, ...recover, '--dry-run', '-o', 'json');
       const plan = JSON.parse(stdout) as {

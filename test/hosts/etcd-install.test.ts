@@ -66,8 +66,8 @@ function defineTests(lab: Lab): void {
     }
   });
 
-  describe('installation from a package', () => {
-    test('check names the packages and the package manager, and reports conflicting units', async () => {
+  describe('installing etcd from a distribution package', () => {
+    test('the check command names the packages and the package manager, and reports conflicting units', async () => {
       await setEtcdSource(lab, '{ from: package }');
       const { findings } = await check(lab);
       const messages = findings.filter((finding) => /^etcd(-install)?$/.test(finding.check));
@@ -119,7 +119,7 @@ function defineTests(lab: Lab): void {
       await etcd0.boot();
     });
 
-    test('after the boot, the agent disables and unmasks the unit without an operator', async () => {
+    test('after the interrupted installation and a boot, the agent disables and unmasks etcd.service without an operator', async () => {
       await until('the mask is gone', 60_000, async () =>
         asExpected(await property(etcd0, 'etcd.service', 'UnitFileState'), 'disabled'),
       );
@@ -138,7 +138,7 @@ function defineTests(lab: Lab): void {
     });
   });
 
-  describe('installation from a file', () => {
+  describe('installing etcd from a release archive', () => {
     test('a power cut on one host during the upload does not affect the other host', async () => {
       archive = etcdArchive(runDir, '3.5.30');
       await setEtcdSource(
@@ -164,7 +164,7 @@ function defineTests(lab: Lab): void {
       await waitForAgentPort(etcd1);
     });
 
-    test('a second run completes the installation and creates the etcd user', async () => {
+    test('rerunning the interrupted installation completes it and creates the etcd user', async () => {
       const { code, rows } = await installEtcd(lab, 'etcd1', 'etcd2');
       expect(code).toBe(0);
       expect(rows.map(({ result }) => result)).toEqual(['installed', 'present']);
@@ -179,7 +179,7 @@ function defineTests(lab: Lab): void {
   });
 
   describe('bootstrap', () => {
-    test('installs the archive on the host with the packaged etcd, and creates the cluster', async () => {
+    test("installs the release archive on the host that has only the distribution's etcd, and creates the cluster", async () => {
       const { code, stderr } = await lab.coordinator(['bootstrap', '--yes', '--timeout', '60s'], {
         timeoutMs: 150_000,
       });

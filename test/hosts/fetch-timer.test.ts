@@ -53,21 +53,21 @@ snapshots: { every: 1h, minFreeBytes: 0 }
     expect(await host.must('systemctl', 'list-timers', '--all')).not.toContain('etcd-coordinator-fetch');
   });
 
-  test('the timer starts the service, which fails while the directory is missing', async () => {
+  test('the snapshot fetch timer starts its service, which fails while the destination directory is missing', async () => {
     host.write('/etc/systemd/system/etcd-coordinator-fetch@.timer.d/often.conf', often);
     await replay(host, enable.replace('/srv/backup', `'${directory}'`));
     await logged('EXIT_STATUS=2');
     await logged('UNIT_RESULT=exit-code');
   });
 
-  test('a later run copies a valid snapshot', async () => {
+  test('once the destination directory exists, the next timer run copies a valid snapshot into it', async () => {
     await host.must('mkdir', directory);
     await logged('JOB_TYPE=start', 'JOB_RESULT=done');
     await host.must('coordinator', 'snapshot', 'verify', await fetched());
     expect(await host.must('journalctl', '-u', 'etcd-coordinator-fetch@*')).toContain(await fetched());
   });
 
-  test('the timer runs again after a power cut', async () => {
+  test('the snapshot fetch timer copies a snapshot again after a power cut', async () => {
     await host.must('systemctl', 'stop', await unit('timer'), await unit('service'));
     await host.must('sh', '-c', 'rm "$1"/* && sync', 'sh', directory);
     await host.powerCut();

@@ -98,7 +98,7 @@ function defineTests(lab: Lab): void {
     ids = await waitForHealthyCluster(lab);
   });
 
-  test('an upgraded agent replaces the drop-in and masks an adopted unit, without a restart of etcd', async () => {
+  test('an upgraded agent updates its outdated drop-in and masks the unit that ran etcd before adoption, without restarting etcd', async () => {
     const pid = await mainPid(etcd0, 'etcd');
     const current = readFileSync(etcd0.path(dropIn), 'utf8');
     await etcd0.must('systemctl', 'stop', 'etcd-agent');
@@ -141,7 +141,7 @@ function defineTests(lab: Lab): void {
     });
   });
 
-  describe('without the agent', () => {
+  describe('starting etcd while the agent is stopped', () => {
     test('every start is refused while the WAL lacks its last record, until the current WAL is restored', async () => {
       await stopAndRollBack(etcd1);
       const before = treeHash(etcd1.path(dataDir));
@@ -151,14 +151,14 @@ function defineTests(lab: Lab): void {
       await sh(etcd1, `cp -a /root/newest/. ${dataDir}/member/wal; systemctl start etcd`);
     });
 
-    test('an empty data directory is refused', async () => {
+    test('a start on an empty data directory is refused', async () => {
       await sh(etcd1, `systemctl stop etcd; mv ${dataDir}/member /root/member`);
       await expectStartFails(etcd1, 'there is no write-ahead log', 'data volume');
       expect(await etcd1.must('ls', '-A', dataDir)).toBe('');
       await sh(etcd1, `mv /root/member ${dataDir}; systemctl start etcd`);
     });
 
-    test('a later drop-in that clears ExecStartPre= does not remove the checks', async () => {
+    test('a later drop-in that clears ExecStartPre= does not disable the checks for a rolled-back or missing WAL', async () => {
       const dropIn = '/etc/systemd/system/etcd.service.d/zzz-site.conf';
       etcd1.write(dropIn, '[Service]\nExecStartPre=\nExecStartPre=/bin/true\n');
       await sh(etcd1, 'systemctl daemon-reload; systemctl restart etcd; systemctl is-active etcd');
@@ -178,7 +178,7 @@ function defineTests(lab: Lab): void {
       await expectIntact();
     });
 
-    test('a stopped etcd can still start after the agent has run in between', async () => {
+    test('a manually stopped etcd can be started again even if the agent ran briefly while etcd was stopped', async () => {
       await sh(
         etcd2,
         'systemctl stop etcd; systemctl restart etcd-agent; sleep 2; systemctl stop etcd-agent',
@@ -186,7 +186,7 @@ function defineTests(lab: Lab): void {
       await sh(etcd2, 'systemctl start etcd; systemctl is-active etcd; systemctl start etcd-agent');
     });
 
-    test('a boot does not fail, and a start is refused until the agent runs', async () => {
+    test('after a reboot, etcd.service is inactive rather than failed, and a start is refused until the agent runs', async () => {
       await etcd2.must('systemctl', 'disable', 'etcd-agent');
       await etcd2.shutDown();
       await etcd2.boot();
@@ -200,20 +200,20 @@ function defineTests(lab: Lab): void {
     });
   });
 
-  describe('with the agent', () => {
-    test('a restart after a playbook has rewritten etcd.conf starts the same member', async () => {
+  describe('starting etcd while the agent is running', () => {
+    test('a restart after a playbook has changed the data directory in etcd.conf still starts the member on its original data', async () => {
       await sh(etcd0, `sed -i s,${dataDir},/var/lib/etcd/other, /etc/etcd/etcd.conf; systemctl restart etcd`);
       expect((await etcd0.run('test', '-e', '/var/lib/etcd/other')).code).toBe(1);
       await expectIntact();
     });
 
-    test('a planned restart is not reported as a manual stop', async () => {
+    test('a rolling restart by the coordinator is not reported as a manual stop of etcd', async () => {
       const atMs = Date.now();
       await coordinator('restart', '--yes');
       expect((await eventsSince(lab, atMs)).filter(({ rule }) => rule === 'startEtcd')).toEqual([]);
     });
 
-    test('a WAL that lacks its last record is refused, and the member is replaced', async () => {
+    test('a start on a WAL that lacks its last record is refused, and the member is replaced', async () => {
       await coordinator('heal', 'pause', '--for', '1h', '--reason', 'test');
       await stopAndRollBack(etcd1);
       const [atMs, before] = [Date.now(), treeHash(etcd1.path(dataDir))];

@@ -219,7 +219,7 @@ function defineTests(lab: Lab): void {
       await expectRejoined(etcd1, 'rejoinRolledBack', before);
     });
 
-    test('after SIGTERM, the agent restarts etcd without the manual stop delay', async () => {
+    test('after SIGTERM, the agent restarts etcd without the delay that it applies after systemctl stop', async () => {
       const atMs = Date.now();
       const before = ids;
       const pid = await mainPid(etcd1, 'etcd');
@@ -235,7 +235,7 @@ function defineTests(lab: Lab): void {
       expect(ids).toEqual(before);
     });
 
-    test('a manual stop is reported, and etcd is restarted after the delay', async () => {
+    test('after systemctl stop, the agent reports the manual stop and restarts etcd after the configured delay', async () => {
       const [atMs, began] = [Date.now(), performance.now()];
       await etcd2.must('systemctl', 'stop', 'etcd');
       const stoppedAtMs = performance.now();
@@ -316,7 +316,7 @@ function defineTests(lab: Lab): void {
       await expectRejoined(etcd1, 'rejoinRolledBack', before);
     });
 
-    test('a repair completes despite two power cuts', async () => {
+    test('the replacement of a wiped member completes despite two power cuts on its host', async () => {
       const before = ids.etcd1;
       const stages: string[] = [];
       await etcd1.must('sh', '-c', `kill -KILL ${await mainPid(etcd1, 'etcd')}; rm -rf ${dataDir}`);
@@ -514,7 +514,7 @@ function defineTests(lab: Lab): void {
   });
 
   describe('all hosts restart', () => {
-    test('after a power cut, the first agents report whom they wait for, and etcd serves once the last is back', async () => {
+    test('after a power cut on all hosts, the first agents to boot name the hosts they wait for, and etcd serves once the last is back', async () => {
       const before = ids;
       const waits = async (host: Host, why: RegExp) => {
         await until(`${host.name} reports why it is waiting`, 30_000, async () => {

@@ -38,7 +38,7 @@ function adoptAgain(lab: Lab): void {
   const identities = ({ members }: Status) =>
     members.map(({ name, id, version }) => [name, id, version]).sort();
 
-  test('a cluster runs etcd from a file with authentication enabled, and its state directory is lost', async () => {
+  test("a cluster is created from an etcd archive with authentication enabled, and the coordinator's state directory is then deleted", async () => {
     await equipOperator(lab, first);
     const { file, sha256 } = etcdArchive(runDir, '3.5.30');
     copyFileSync(file, first.path('/root/etcd.tar.gz'));
@@ -55,7 +55,7 @@ function adoptAgain(lab: Lab): void {
     await typed('rm -r first.yaml etcd.tar.gz /var/lib/etcd-coordinator/*');
   });
 
-  test('install refuses the hosts without --replace-coordinator, and restarts no etcd with it', async () => {
+  test('a new coordinator can enroll the existing hosts only with --replace-coordinator, which restarts no etcd', async () => {
     const pids = () => Promise.all(lab.hosts.map((host) => mainPid(host, 'etcd')));
     const running = await pids();
     await typed(...lines.slice(0, at(' install ')));
@@ -67,7 +67,7 @@ function adoptAgain(lab: Lab): void {
     expect(await pids()).toEqual(running);
   });
 
-  test('re-enrolled members start again after all hosts lose power', async () => {
+  test('members enrolled with the new coordinator start again after all hosts lose power', async () => {
     await Promise.all(lab.hosts.map((host) => host.powerCut()));
     await Promise.all(lab.hosts.map((host) => host.boot()));
     const inspect = `cd /root; ${credentials}; coordinator adopt inspect --endpoints https://${second.address}:2379`;
@@ -78,7 +78,7 @@ function adoptAgain(lab: Lab): void {
     });
   });
 
-  test('undo restores the files and the spec of the previous coordinator', async () => {
+  test("undoing the new coordinator's adoption restores the files and member configuration written by the lost coordinator", async () => {
     const files =
       'sha256sum /etc/etcd/* /etc/systemd/system/etcd.service.d/* /var/lib/etcd-agent/member-spec.json';
     const hashes = () => Promise.all(lab.hosts.map((host) => host.must('sh', '-c', files)));
@@ -89,7 +89,7 @@ function adoptAgain(lab: Lab): void {
     expect(await hashes()).toEqual(original);
   });
 
-  test('take and finish keep the members and their version, and a wiped member is repaired', async () => {
+  test('adoption by the new coordinator keeps the members and their version, and a wiped member is then replaced', async () => {
     for (const line of lines.slice(at(' take'))) await typed(credentials, line);
     const after = await healthy();
     expect(identities(after)).toEqual(identities(before));

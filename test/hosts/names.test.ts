@@ -89,7 +89,7 @@ function defineTests(lab: Lab): void {
     await new Promise((resolve) => setTimeout(resolve, 3 * hangMs));
   }
 
-  test('bootstrap refuses a name that is missing, is loopback or differs between hosts', async () => {
+  test("bootstrap is refused if a node's DNS name does not resolve, resolves to loopback or resolves differently between hosts", async () => {
     await Promise.all(lab.hosts.map((host) => host.must('systemctl', 'enable', '--now', 'etcd-agent')));
     setClientRecords(records);
     writeTopology();
@@ -162,7 +162,7 @@ function defineTests(lab: Lab): void {
     ).toEqual(pids);
   });
 
-  test('apply refuses an unusable peer address or name, and changes nothing', async () => {
+  test('the apply command refuses an unusable peer address or DNS name, and changes nothing', async () => {
     const before = confs();
     const refused = async (change: (host: HostName) => object) => {
       writeTopology(change);
@@ -182,7 +182,7 @@ function defineTests(lab: Lab): void {
     expect(await refused(onFirst(peerAddressOf('etcd0')))).toContain(peerAddressOf('etcd1'));
   });
 
-  test('apply moves member traffic to the peer network, where repair and restore work', async () => {
+  test('the apply command moves peer traffic to a separate network, and member replacement and snapshot restore still work', async () => {
     const exported = join(runDir, 'before');
     await must('cp', ['-a', lab.stateDir, exported]);
     writeTopology((host) => ({ peerAddress: peerAddressOf(host) }));

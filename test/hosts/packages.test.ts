@@ -113,7 +113,7 @@ function defineTests(lab: Lab): void {
   });
 
   describe('etcd installation with dnf', () => {
-    test('check reports that bootstrap will install etcd with dnf', async () => {
+    test('the check command reports that bootstrap will install etcd with dnf', async () => {
       await setEtcdSource(lab, '{ from: package }');
       const { findings } = await check(lab);
       const etcd = findings.filter((finding) => finding.check === 'etcd');
@@ -149,7 +149,7 @@ function defineTests(lab: Lab): void {
       expect(await etcd2.must('ls', '/var/lib/etcd')).toBe('');
     });
 
-    test('check warns about the packaged unit, and bootstrap overrides it', async () => {
+    test('the check command warns about the flags in the packaged etcd.service, and bootstrap overrides them', async () => {
       expect(unitOf((await check(lab)).findings, 'etcd2')).toMatchObject({
         result: 'warn',
         message: expect.stringContaining('--name'),
@@ -220,7 +220,7 @@ function defineTests(lab: Lab): void {
       await healthy(lab);
     });
 
-    test('reinstalling the .deb keeps the identity of the agent and restores disk verification', async () => {
+    test("reinstalling the .deb keeps the agent's identity and restores its check of the data before etcd starts", async () => {
       const etcd = await mainPid(etcd0, 'etcd');
       expect(await aptInstall(etcd0, (await agentPackage()).deb)).toContain(nextCommand);
       await etcd0.must('systemctl', 'enable', '--now', 'etcd-agent');
@@ -266,7 +266,7 @@ function defineTests(lab: Lab): void {
       expect(await mainPid(etcd2, 'etcd')).toBe(etcd);
     });
 
-    test('an unverified disk still blocks etcd after the removal, which prints a command to start it', async () => {
+    test('a stopped etcd whose data the agent has not checked stays blocked after the removal, which prints a command to start it', async () => {
       await etcd1.must('systemctl', 'stop', 'etcd-agent', 'etcd');
       // Simulates a reboot.
       await etcd1.must('rm', '-f', '/run/etcd-agent/stop-mark');

@@ -59,7 +59,7 @@ function defineTests(lab: Lab): void {
   };
   const withPackage = '--package etcd-agent_*.deb';
 
-  test('the section has code blocks that build the packages, print the topology and create the cluster', () => {
+  test('the README setup section has code blocks that build the packages, print the topology and create the cluster', () => {
     expect(blocks).toHaveLength(3);
     expect(blocks[0]).toContain('npm run package');
     expect(blocks[1]).toContain('coordinator template');
@@ -85,7 +85,7 @@ function defineTests(lab: Lab): void {
     expect(await first.must('cat', '/root/cluster.yaml')).toContain('ecdsa, size: 256 }');
   });
 
-  test('without a package, bare hosts are refused before any CA is created', async () => {
+  test('apply --converge without --package refuses hosts that have no agent, before any CA is created', async () => {
     const { code, stderr } = await converge('');
     expect(code, stderr).toBe(6);
     expect(stderr).toContain('--package');
@@ -103,14 +103,14 @@ function defineTests(lab: Lab): void {
     );
   });
 
-  test('a second run changes nothing, and a mistyped state directory is refused', async () => {
+  test('a second apply --converge changes nothing, and one with a mistyped state directory is refused', async () => {
     expect(await converged(withPackage)).toEqual([false]);
     const { code, stderr } = await converge(`${withPackage} --state /root/mistyped`);
     expect(code, stderr).toBe(6);
     expect((await first.run('test', '-e', '/root/mistyped')).code).toBe(1);
   });
 
-  test('the same command adds a node and changes a setting', async () => {
+  test('after the topology is edited, one apply --converge adds a node and changes an etcd setting', async () => {
     const node = `s/^nodes:$/nodes:\\n  - { name: ${spare.name}, address: ${spare.address} }/`;
     await first.must(
       'sed',

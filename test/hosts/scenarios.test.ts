@@ -28,7 +28,7 @@ function defineTests(lab: Lab): void {
   let world: HostsWorld;
   afterAll(() => world?.close());
 
-  test("the runbook's topology bootstraps with its unmodified cfssl files", async () => {
+  test('a cluster bootstraps with the Raft timeouts and unmodified cfssl files of a manual etcd setup', async () => {
     await initialiseAsRunbook(lab, fastHealing);
     world = await HostsWorld.start(lab);
     for (const name of hostNames) {
@@ -99,7 +99,7 @@ function defineTests(lab: Lab): void {
       expect(await lab.coordinator(['node', 'accept-disk', host().name])).toMatchObject({ code: 0 });
     };
 
-    test('a new, empty volume is used for a rejoin after the operator runs node accept-disk', async () => {
+    test('a member whose volume is swapped for an empty one rejoins after the operator runs the node accept-disk command', async () => {
       await world.round(
         async () => {
           await newDisk(host(), 512);
@@ -121,7 +121,7 @@ function defineTests(lab: Lab): void {
       });
     });
 
-    test('a volume that is missing after a power cut blocks the rejoin until node accept-disk', async () => {
+    test('a member whose volume is missing after a power cut rejoins only after the operator runs the node accept-disk command', async () => {
       await world.round(
         async () => {
           await powerCut(host(), 0);

@@ -227,13 +227,13 @@ function defineTests(lab: Lab): void {
       }
     });
 
-    test('etcd2 was reached through etcd0 only', async () => {
+    test('the host behind a jump host received ssh connections only through that jump host', async () => {
       const log = await etcd2.must('journalctl', '-u', 'ssh', '-o', 'cat');
       expect(log).toContain(`Accepted publickey for root from ${etcd0.address}`);
       expect(log).not.toContain('from 192.168.124.1 ');
     });
 
-    test('an already issued token is reused, consumed and never logged', async () => {
+    test('a join token from an earlier failed attempt is reused, deleted after use and never logged', async () => {
       expect(readdirSync(join(lab.stateDir, 'tokens'))).toEqual([]);
       for (const host of lab.hosts) {
         const log = await host.must('journalctl', '-o', 'verbose', '--all');
@@ -302,7 +302,7 @@ function defineTests(lab: Lab): void {
     });
   });
 
-  test("the developer's ssh files are unchanged", () => {
+  test('these tests leave the ssh files of the developer who runs them unchanged', () => {
     expect(developersFiles()).toEqual(before);
   });
 }

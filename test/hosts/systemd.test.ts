@@ -84,7 +84,7 @@ function defineTests(lab: Lab): void {
       },
     );
 
-    test('check enrolls the three agents with their tokens and reports the problems of each etcd.service', async () => {
+    test('the check command enrolls the three agents with their join tokens and reports the problems of each etcd.service', async () => {
       await initialise(lab);
       for (const host of lab.hosts) {
         await waitForAgentPort(host);
@@ -107,7 +107,7 @@ function defineTests(lab: Lab): void {
       expect(code).toBe(6);
     });
 
-    test('check reports a directory that the etcd user cannot access, and its command fixes that', async () => {
+    test('the check command reports a directory that the etcd user cannot access, and the suggested chmod fixes it', async () => {
       await etcd2.must('sh', '-c', 'chown root:root /var/lib/etcd && chmod 700 /var/lib/etcd');
       const accountOf = async () =>
         (await check(lab)).findings.find((each) => each.node === 'etcd2' && each.check === 'account');
@@ -119,7 +119,7 @@ function defineTests(lab: Lab): void {
       await etcd2.must('sh', '-c', 'chown etcd:etcd /var/lib/etcd && chmod 755 /var/lib/etcd');
     });
 
-    test('the control group of an agent contains no process from another host', async () => {
+    test("the simulated hosts are isolated: an agent's control group contains no process from another host", async () => {
       for (const host of lab.hosts) {
         const pids = await host.must('cat', '/sys/fs/cgroup/system.slice/etcd-agent.service/cgroup.procs');
         expect(pids.split('\n')).toContain(await mainPid(host, 'etcd-agent'));
@@ -139,7 +139,7 @@ function defineTests(lab: Lab): void {
       await etcd2.must('systemctl', 'unmask', 'etcd.service');
     });
 
-    test("check fails on a host where the distribution's etcd is already running", async () => {
+    test("the check command fails on a host where the distribution's etcd is already running", async () => {
       await etcd0.must('systemctl', 'start', 'etcd.service');
       const { code, findings } = await check(lab);
       expect(unitOf(findings, 'etcd0')).toMatchObject({
@@ -153,7 +153,7 @@ function defineTests(lab: Lab): void {
     });
   });
 
-  describe('a rehearsal', () => {
+  describe('the trial start of a temporary etcd before bootstrap', () => {
     const etcd36 = '/usr/local/bin/etcd-3.6';
     const topology = join(runDir, 'cluster.yaml');
     const dryRun = () => lab.coordinator(['bootstrap', '--dry-run']);
@@ -171,7 +171,7 @@ function defineTests(lab: Lab): void {
       await waitForAgentPort(host);
     }
 
-    test('refuses ETCD_MEMORY_MLOCK, because etcd.service may not lock its database', async () => {
+    test('rejects ETCD_MEMORY_MLOCK, because the limits of etcd.service do not allow locking the database in memory', async () => {
       for (const host of lab.hosts) copyFileSync(etcdBinaries('3.6.18').etcd, host.path(etcd36));
       await Promise.all(lab.hosts.map((host) => useBinary(host, etcd36)));
       const edited = join(runDir, 'mlock.yaml');
@@ -189,7 +189,7 @@ function defineTests(lab: Lab): void {
       expect(await lab.coordinator(['apply', '-f', topology])).toMatchObject({ code: 0 });
     });
 
-    test("has etcd's user, sandbox and drop-ins, and leaves nothing behind if its agent is killed", async () => {
+    test('runs with the user, sandbox and drop-ins of etcd.service, and leaves nothing behind if the agent is killed', async () => {
       const hanging = '/usr/local/bin/hanging-etcd';
       etcd2.write(hanging, `#!/bin/sh\n[ $# = 0 ] && exec sleep 600\nexec ${etcd36} "$@"\n`);
       etcd2.write(override, '[Service]\nLimitMEMLOCK=32K\n');
@@ -216,7 +216,7 @@ function defineTests(lab: Lab): void {
   });
 
   describe('bootstrap', () => {
-    test('check reports an ineffective variable in a custom drop-in, and a proxy that etcd does not use', async () => {
+    test('the check command reports an ineffective variable in a custom drop-in, and a proxy that etcd does not use', async () => {
       etcd0.write(override, '[Service]\nEnvironment=GOMAXPROCS=3 ETCD_NAME=other\n');
       await etcd0.must('systemctl', 'daemon-reload');
       const environment = (await check(lab)).findings.filter((each) => each.check === 'environment');
@@ -354,7 +354,7 @@ function defineTests(lab: Lab): void {
     );
 
     test.each(hostNames)(
-      '%s: the initial cluster state is existing, and the first-start permit is removed',
+      '%s: etcd.conf sets the initial cluster state to existing, and the marker file that allows a start without data is removed',
       async (name) => {
         const host = lab.host(name);
         await until('the initial cluster state is existing', 10_000, async () => {
@@ -476,14 +476,14 @@ function defineTests(lab: Lab): void {
     });
   });
 
-  test('healing is resumed', async () => {
+  test('automatic healing is resumed for the remaining tests', async () => {
     await etcd2.must('systemctl', 'start', 'etcd-agent');
     await until('the agent is back', 60_000, async () => probeAgent(lab, 'etcd2'));
     expect(await lab.coordinator(['heal', 'resume'])).toMatchObject({ code: 0 });
   });
 
   describe("the agent's unit", () => {
-    test('the sandbox allows data paths and later mounts, and the blocking setting is named for other paths', async () => {
+    test('the sandbox allows data directories and disks mounted later, and for a blocked path the responsible systemd setting is named', async () => {
       const closed = `
         import { sandboxRestrictionOn } from '@etcd-agent/platform';
         const seen = {};
@@ -521,7 +521,7 @@ function defineTests(lab: Lab): void {
       await etcd0.must('rm', '/usr/made');
     });
 
-    test("systemctl status shows the node's name, cluster, generation and health", async () => {
+    test("systemctl status shows the node's name, cluster, configuration generation and health", async () => {
       await until('the status text', 60_000, async () =>
         asExpected(
           await property(etcd1, 'etcd-agent', 'StatusText'),
@@ -578,7 +578,7 @@ function defineTests(lab: Lab): void {
     });
   });
 
-  test('a setting that fails only on the real member is rolled back, and no other member restarts', async () => {
+  test('a setting that passes the trial start but fails on the first real member is rolled back, and no other member restarts', async () => {
     await healthy(lab);
     const check = `[ "$ETCD_DATA_DIR $ETCD_MAX_WALS" != "${dataDir} 7" ]\n`;
     etcd1.write('/usr/local/bin/reject-setting', check);
@@ -619,7 +619,7 @@ function defineTests(lab: Lab): void {
       await healthy(lab);
     });
 
-    test('after a boot, neither systemd nor an operator can start etcd until the agent has verified the disk', async () => {
+    test('after a boot, neither systemd nor an operator can start etcd until the agent has checked its data directory', async () => {
       await etcd0.must('systemctl', 'disable', 'etcd-agent');
       await etcd0.powerCut();
       await etcd0.boot();

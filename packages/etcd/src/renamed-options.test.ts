@@ -14,7 +14,7 @@ it.each([
   ],
   ['3.7.4', batchLimit, { ETCD_COMPACTION_BATCH_LIMIT: '500' }],
   ['3.7.4', { ...batchLimit, ETCD_COMPACTION_BATCH_LIMIT: '7' }, { ETCD_COMPACTION_BATCH_LIMIT: '7' }],
-])('etcd %s gets %j as %j', (version, options, renamed) => {
+])('for etcd %s, the experimental options %j are translated to their new names %j', (version, options, renamed) => {
   expect(optionsFor(options, parseEtcdVersion(version)!)).toEqual(renamed);
 });
 
@@ -23,6 +23,6 @@ it.each([
   ['3.6.17', batchLimit],
   ['3.7.4', { ETCD_EXPERIMENTAL_FORCE_NEW_CLUSTER: 'true' }],
   ['3.7.4', { ETCD_EXPERIMENTAL_ENABLE_LEASE_CHECKPOINT: 'true,AllAlpha=true' }],
-])('etcd %s gets %j unchanged', (version, options) => {
+])('for etcd %s, the experimental options %j are passed on without being renamed', (version, options) => {
   expect(optionsFor(options, parseEtcdVersion(version)!)).toEqual(options);
 });

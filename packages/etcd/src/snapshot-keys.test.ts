@@ -11,7 +11,7 @@ const field = (number: number, data: string) =>
 const keyOf = (minLength: number, maxLength: number) =>
   fc.string({ unit: fc.constantFrom('\x00', 'a', '\xff'), minLength, maxLength });
 
-it('yields the latest value of every live key in order, whatever the memory limit', () =>
+it('reading a snapshot file yields the latest value of every undeleted key in key order, whatever the memory limit', () =>
   fc.assert(
     fc.asyncProperty(
       fc.array(fc.record({ key: keyOf(1, 3), isDeletion: fc.boolean() }), { maxLength: 80, size: 'max' }),

@@ -89,7 +89,7 @@ describe("a distribution's etcd unit", () => {
     '/usr/bin/etcd --config-file /etc/etcd/etcd.yml',
     '/usr/bin/etcd --config-file=/etc/etcd/etcd.yml --name x',
     '/usr/bin/env A=b /opt/etcd/etcd -config-file=/x',
-  ])('%j makes etcd ignore its environment', (command) => {
+  ])('the command line %j names a config file, so the unit counts as not configured by environment variables', (command) => {
     const unit = { execStart: [command], environment: {}, environmentFiles: [] };
     expect(classifyUnit(unit, conf).style).toBe('configFile');
   });

@@ -7,11 +7,11 @@ it.each([
   ['arm64', '3.4.23', 'ETCD_UNSUPPORTED_ARCH="arm64"\n'],
   ['arm64', '3.5.3', ''],
   ['x64', '3.4.23', ''],
-])('etcd.conf on %s with etcd %s gets %j', (architecture, version, expected) => {
+])('on architecture %s, etcd %s gets the unsupported-architecture override in etcd.conf only if it needs one: %j', (architecture, version, expected) => {
   expect(renderArchitectureConf(architecture, parseEtcdVersion(version)!)).toBe(expected);
 });
 
-it('sets the variable on arm64 to ask an unknown etcd for its version, and reads past its notice', () => {
+it('the etcd version check sets ETCD_UNSUPPORTED_ARCH on arm64 only, and skips the notice that etcd then prints', () => {
   expect(architectureVariables('arm64')).toEqual({ ETCD_UNSUPPORTED_ARCH: 'arm64' });
   expect(architectureVariables('x64')).toEqual({});
   const notice = 'running etcd on unsupported architecture "arm64" since ETCD_UNSUPPORTED_ARCH is set';

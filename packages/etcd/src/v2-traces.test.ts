@@ -6,7 +6,7 @@ const own = { Children: { members: { Children: { a1: { Children: null } } } } };
 const store = (clients: object) =>
   Buffer.from(JSON.stringify({ Root: { Children: { '0': own, '1': clients } } }));
 
-it("counts client keys and empty directories, but not etcd's internal keys", () => {
+it("the v2 store key count includes client keys and empty directories, but not etcd's internal keys", () => {
   expect(countV2Keys(new Uint8Array())).toBe(0);
   expect(countV2Keys(store({ Children: null }))).toBe(0);
   expect(countV2Keys(store({ Children: { flannel: { Children: null } } }))).toBe(1);

@@ -88,7 +88,7 @@ describe('etcd versions', () => {
     ['3.7.0', true, 'quorum'],
     ['3.9.0', true, 'quorum'],
   ] as const)(
-    '%s: supports learners: %s; member add needs a connection to %s',
+    'the feature table for etcd %s says that learners are supported: %s, and that adding a member needs a connection to: %s',
     (text, learners, addNeeds) => {
       expect(featuresOf(version(text))).toMatchObject({ learners, addNeeds, hashKV: true });
     },

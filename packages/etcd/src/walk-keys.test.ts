@@ -51,7 +51,7 @@ async function walkAll(keys: readonly Buffer[], limit: number, tooLargeFrom?: nu
   return { ...store, pages, seen: pages.flatMap((page) => page.keys.map(({ key }) => key)) };
 }
 
-it('a walk returns every key once and in order, for any keys and page size', async () => {
+it('paginated key listing returns every key once and in order, for any keys and page size', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(someKey, { maxLength: 200 }),
@@ -85,7 +85,7 @@ it.each<[string, (at: number) => string]>([
     (at) =>
       `/k8s/${at % 50 === 0 ? at % 3 : 'events'}/${((at * 7_919) % 100_003).toString(36)}-a-long-name-behind-it`,
   ],
-])('keys %s: etcd scans each key a few times, not once per page', async (_name, keyOf) => {
+])('when paginating over keys %s, etcd scans each key only a few times, not once per page', async (_name, keyOf) => {
   const count = 20_000;
   const { looked, calls, seen } = await walkAll(
     Array.from({ length: count }, (_, at) => Buffer.from(keyOf(at))),

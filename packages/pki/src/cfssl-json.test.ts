@@ -17,7 +17,7 @@ function problemsOf(read: () => unknown): Record<string, string> {
   throw new Error('the input was accepted');
 }
 
-describe("parses the runbook's unmodified cfssl files", () => {
+describe('parses the unmodified cfssl files of a manual etcd setup', () => {
   test('etcd-root-ca-csr.json', () => {
     expect(readCsrJson(fixture('etcd-root-ca-csr.json'), 'ca')).toEqual({
       CN: 'etcd-root-ca',

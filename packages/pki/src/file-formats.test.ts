@@ -72,7 +72,7 @@ test.each([
   ['pkey -in ca.key -pubout', 'only: PUBLIC KEY'],
   ['x509 -in ca.pem -outform DER', 'only: CERTIFICATE'],
   ['genpkey -algorithm ED448', 'is ED448'],
-])('names the cause for a key file from openssl %s', (command, cause) => {
+])('an unusable key file created with openssl %s is rejected with the specific reason', (command, cause) => {
   expect(() => key(output(command))).toThrow(cause);
 });
 

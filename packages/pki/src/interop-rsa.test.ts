@@ -8,7 +8,7 @@ import { file, openssl, useScratchDirectory } from './testdata/tools.js';
 
 useScratchDirectory();
 
-test("the runbook's three files produce the same CA and certificate fields as with cfssl", async () => {
+test('the three cfssl files of a manual etcd setup produce the same CA and certificate fields as with cfssl', async () => {
   const { made } = await compareWithCfssl({
     caCsr: fixture('etcd-root-ca-csr.json'),
     config: fixture('etcd-gencert.json'),

@@ -21,7 +21,7 @@ test('a leaf can outlive its CA, as in cfssl, and the result has a warning', asy
   ]);
 });
 
-test('ordinary files produce no warnings', async () => {
+test('issuing from cfssl files with a host name and a long-lived CA produces no warnings', async () => {
   const caCsr = readCsrJson('{"CN":"ca","ca":{"expiry":"87600h"}}', 'ca');
   const made = await likeCfssl({
     caCsr,

@@ -34,7 +34,7 @@ test('a CRL that is truncated, modified or from another CA is rejected', async (
 });
 
 test.each([[[]], [['00', '01', '80', 'ff'.repeat(20)]]])(
-  'the serial numbers %j are read back, unless the list is truncated',
+  'the revoked serial numbers %j are read back from a CRL, and a truncated CRL yields no result',
   async (serials) => {
     const at = new Date();
     const entries = serials.map((serial) => ({ serial: Buffer.from(serial, 'hex'), at }));

@@ -7,7 +7,7 @@ const good = {
 };
 
 describe('a subject', () => {
-  test('from the runbook is valid, and so are empty fields as cfssl allows them', () => {
+  test('with typical fields is valid, and so is one with empty fields, as in cfssl', () => {
     expect(subjectProblems(good)).toEqual([]);
     expect(subjectProblems({ CN: 'x', names: [{ C: '', O: '' }, {}] })).toEqual([]);
   });

@@ -106,7 +106,7 @@ describe("the agent's RPC methods", () => {
     });
   });
 
-  it('are limited to two before enrolment', () => {
+  it('are limited to enrolment.prove and enrolment.install, both for the coordinator only, until the agent is enrolled', () => {
     expect(rolesOf(enrolmentMethods)).toEqual({
       'enrolment.prove': 'coordinator',
       'enrolment.install': 'coordinator',
@@ -148,12 +148,12 @@ describe('a file chunk', () => {
   });
 });
 
-describe('limits', () => {
+describe('the protocol limits', () => {
   it('allow the largest frame to be buffered without closing the link', () => {
     expect(limits.bufferedBytesMax).toBeGreaterThan(limits.frameBytesMax);
   });
 
-  it('make the enrolment timeout longer than the refusal delay', () => {
+  it('set the enrolment timeout longer than the delay before a failed enrolment is refused', () => {
     expect(limits.enrolmentMsMax).toBeGreaterThan(limits.enrolmentRefusalDelayMs);
   });
 });

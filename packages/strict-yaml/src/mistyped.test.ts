@@ -82,11 +82,11 @@ describe('a single typo produces a single message', () => {
     [2, ' nodes:', 'c:2 is indented deeper than line 1, which already has a value: align the two lines'],
     [5, ' - name: b', 'c:5 has inconsistent indentation: align it with the other entries in its block'],
     [1, 'name: "c1', 'c:1 has an unclosed "'],
-  ])('line %i: %j', (at, line, message) => {
+  ])('the typo on line %i, %j, is reported once with the line number and the cause', (at, line, message) => {
     expect(withLine(at, line)).toEqual([message]);
   });
 
-  it('that escapes invisible characters in the value', () => {
+  it('an invisible character in an invalid value is shown escaped in the message', () => {
     expect(parseOrProblems(`${good}ratio: 1\u200b\n`)).toEqual([
       'c:7 ratio must be a number, not "1\\u200b"',
     ]);

@@ -34,7 +34,7 @@ it('reports a syntax error, and a duplicate key with its line', () => {
   expect(twice).toMatchObject({ problems: [{ where: 'c.yaml:2', message: 'duplicate key name' }] });
 });
 
-it('locates the line of a valid value for later checks', () => {
+it('the line number of a valid value can be looked up by its path, for errors found after parsing', () => {
   const reading = readStrictYaml('name: x\nnodes:\n  - name: a\n  - name: a\n', schema, 'c.yaml');
   expect(reading.kind === 'ok' && reading.locate(['nodes', 1, 'name'])).toBe('c.yaml:4');
 });

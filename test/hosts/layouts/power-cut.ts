@@ -9,7 +9,7 @@ import { expectManaged } from './scenario.js';
 
 /** No node may be taken before this test. Afterward, `host` is taken. */
 export function survivesPowerCut(adoption: Adoption, host: Host): void {
-  test('after a power cut during a takeover, the previous etcd returns and the same command succeeds', async () => {
+  test('after a power cut during the adoption of a node, its original etcd setup returns, and a retry of the adoption succeeds', async () => {
     const take = adoption.adopt('take', adoption.nodeOf(host), '--yes');
     let hasExited = false;
     const interrupted = adoption.operator.run(take).finally(() => {

@@ -52,7 +52,7 @@ export function installsAgents(
 }
 
 export function takesAndUndoesOneNode(adoption: Adoption, host: Host, whileTaken = async () => {}): void {
-  test('one node is taken, and undo restores its units, configuration, modes and owners', async () => {
+  test('adopting one node and undoing the adoption restores its units, configuration, file modes and owners', async () => {
     const node = adoption.nodeOf(host);
     await adoption.expect(0, ...adoption.adopt('take', node, '--yes'));
     const changed = (await adoption.footprint()).filter((line) => !adoption.untaken.includes(line));
@@ -70,13 +70,13 @@ export function takesAllAndFinishes(
   run = (command: 'take' | 'finish'): Promise<unknown> =>
     adoption.expect(0, ...(command === 'take' ? adoption.adopt('take') : ['adopt', 'finish']), '--yes'),
 ): void {
-  test('all nodes are taken, and the members keep their IDs and names', async () => {
+  test('all nodes are adopted, and the members keep their IDs and names', async () => {
     await adoption.writer.expectStreamsSurvive(() => run('take'));
     await onAll(adoption.lab, expectManaged);
     expect(await adoption.members()).toEqual(adoption.original);
   });
 
-  test('changes are refused until the adoption is finished, and undo is refused afterward', async () => {
+  test('upgrades and configuration changes are refused until the adoption is finished, and undoing it is refused afterward', async () => {
     const pids = await etcdPids(adoption);
     for (const command of ['upgrade --yes', 'certs rotate-ca --yes', 'apply -f cluster.adopted.yaml --yes'])
       expect((await adoption.expect(6, ...command.split(' '))).stderr).toContain('adopt finish');
@@ -88,7 +88,7 @@ export function takesAllAndFinishes(
 }
 
 export function repairsWipedMember(adoption: Adoption, host: Host): void {
-  test('a wiped member is repaired', async () => {
+  test('after adoption, a member whose data is deleted is replaced automatically', async () => {
     const before = await adoption.members();
     const at = adoption.lab.hosts.indexOf(host);
     const wipe =

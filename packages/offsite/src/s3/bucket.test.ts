@@ -56,7 +56,7 @@ test.for([
   [200, errorXml('InternalError'), 'serverError', 2],
   [200, '<html>Sign in</html>', 'badResponse', 1],
   [404, '<html>Not Found</html>', 'badResponse', 1],
-] as const)('HTTP %i %s is classified as %s after %i attempts', async ([status, text, kind, attempts]) => {
+] as const)('an upload answered with HTTP %i and the body %s fails with the error kind %s after %i attempts', async ([status, text, kind, attempts]) => {
   const { bucket, requests } = await serve((_, response) => response.writeHead(status).end(text));
   await expect(bucket.put('key', body)).rejects.toMatchObject({ kind });
   expect(requests).toHaveLength(attempts);
@@ -130,7 +130,7 @@ test('a download does not resume on an object that has been replaced', async () 
   await expect(buffer(bucket.download('key'))).rejects.toMatchObject({ kind: 'badResponse' });
 });
 
-test("only selected uploads that are stale by the server's clock are aborted", async () => {
+test("cleanup aborts a multipart upload only if it matches the key filter and is stale by the server's clock", async () => {
   const upload = (key: string, day: number) =>
     `<Upload><Key>${key}</Key><UploadId>id</UploadId><Initiated>2020-01-0${day}T00:00:00Z</Initiated></Upload>`;
   const uploads = [upload('old', 1), upload('foreign', 1), upload('new', 3)].join('');

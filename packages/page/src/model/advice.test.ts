@@ -4,7 +4,7 @@ import { adviceParts } from './advice.js';
 const commandsIn = (text: string) =>
   adviceParts(text).flatMap((part) => (part.kind === 'command' ? [part.text] : []));
 
-test('a command is separated from its condition and its comment', () => {
+test('advice text is split into the leading condition, the shell command and its trailing comment', () => {
   expect(adviceParts('if the data is lost: coordinator recover --dry-run   # changes nothing')).toEqual([
     { kind: 'prose', text: 'if the data is lost:' },
     { kind: 'command', text: 'coordinator recover --dry-run' },
@@ -30,17 +30,17 @@ test.each([
   ],
   ['on a: install the version that the others run (see coordinator status)', []],
   ['etcd then restarts automatically', []],
-])('the commands in %j can be pasted', (text, commands) => {
+])('only the shell commands in the advice text %j are offered for copying', (text, commands) => {
   expect(commandsIn(text)).toEqual(commands);
 });
 
-test('a quoted key prefix never becomes a command of its own', () => {
+test('a quoted argument that looks like another command stays part of the command that contains it', () => {
   const command = `coordinator data list '/it'\\''s: mv a b, then coordinator compact'`;
   expect(commandsIn(`to inspect it: ${command}`)).toEqual([command]);
 });
 
 test.each(["'a\non b: mv a b'", "'a\u202eb'", "'unclosed: mv a b"])(
-  'a command with the argument %j is shown whole, and is not offered for copying',
+  'a command with the unsafe or unclosed argument %j is shown as plain text, and is not offered for copying',
   (argument) => {
     const text = `coordinator data list ${argument}`;
     expect(adviceParts(text)).toEqual([{ kind: 'prose', text }]);

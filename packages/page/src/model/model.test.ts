@@ -8,7 +8,7 @@ import { sentenceCase, shortName, sizeText } from './text.js';
 const samples = await liveSamples();
 const healthy = samples.healthy.cluster!;
 
-describe('freshness', () => {
+describe('the freshness of the data on the status page', () => {
   const live = { ...samples.healthy, staleAfterMs: 10_000 };
 
   test("data age is the age when sent plus the elapsed time, independent of the browser's date", () => {
@@ -16,7 +16,7 @@ describe('freshness', () => {
     expect(freshnessOf(live, 'open', 9_001).problem).toBeDefined();
   });
 
-  test('a lost connection or a failed observation makes even new data stale', () => {
+  test('even recent data is marked stale if the page loses its connection or the coordinator reports an error', () => {
     expect(freshnessOf(live, 'lost', 0).problem).toBeDefined();
     expect(freshnessOf(live, 'refused', 0).problem).toBeDefined();
     const error = { what: 'no state', next: ['coordinator init'] };
@@ -34,7 +34,7 @@ describe('the network diagram', () => {
     ['unknown', 'down', 'down'],
     ['down', 'down', 'down'],
     ['unknown', 'unknown', 'unknown'],
-  ] as const)('a link that is %s in one direction and %s in the other is %s', (there, back, kind) => {
+  ] as const)('a connection between two nodes that is %s in one direction and %s in the other is drawn as %s', (there, back, kind) => {
     const links: LiveLink[] = [
       { from: 'etcd1', to: 'etcd2', state: there, text: '' },
       { from: 'etcd2', to: 'etcd1', state: back, text: '' },
@@ -64,7 +64,7 @@ describe('the network diagram', () => {
   });
 });
 
-describe('the summary', () => {
+describe('the cluster summary on the status page', () => {
   test('does not report a lost quorum if the coordinator cannot check it', () => {
     const lost = samples.noQuorum.cluster!;
     expect(toleranceState(lost).tone).toBe('bad');
@@ -84,17 +84,17 @@ describe('the summary', () => {
   });
 });
 
-test('a degraded cluster whose voters are all healthy gives the reason', () => {
+test('the health text of a degraded cluster names the affected node even if all voters are healthy', () => {
   const nodes = healthy.nodes.with(2, samples.noQuorum.cluster!.nodes[2]!);
   expect(healthDetail({ ...healthy, verdict: 'degraded', nodes })).toMatch(/^3 of 3 .*: etcd3$/);
   expect(healthDetail(healthy)).toBe('3 of 3 voters healthy');
 });
 
-test('advice is capitalized, but names are not', () => {
+test('advice text gets a capital first letter, unless it starts with a node name', () => {
   expect(['to watch:', 'etcd1 is down'].map(sentenceCase)).toEqual(['To watch:', 'etcd1 is down']);
 });
 
-test('sizes use binary units, and long names keep both ends', () => {
+test('sizes are shown in binary units, and long node names are shortened in the middle or to their first DNS label', () => {
   expect([0, 20_480, 1.5 * 1024 ** 3].map(sizeText)).toEqual(['0 B', '20 KiB', '1.5 GiB']);
   expect(
     ['etcd-frankfurt-12', 'etcd1.example.org', '10.20.30.140'].map((name) => shortName(name, 9)),

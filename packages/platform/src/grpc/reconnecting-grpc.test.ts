@@ -36,7 +36,7 @@ async function world() {
   return { sessions, paths, ...(await clientOf(server, 'http')) };
 }
 
-test('replaces a lost connection without repeating the failed call, until it is closed', async () => {
+test('the client reconnects after a lost connection without retrying the failed call, and stops reconnecting once closed', async () => {
   const { call, calls, paths, sessions } = await world();
   await expect(call('/crash')).rejects.toThrow(/^14 UNAVAILABLE/);
   await expect.poll(() => call('/ok'), { timeout: 20_000 }).toHaveLength(0);

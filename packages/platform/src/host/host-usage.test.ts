@@ -16,21 +16,21 @@ const server = [
   mount('/var/lib/etcd', 'xfs', '/dev/vdb'),
 ];
 
-it('uses systeminformation for a disk of a host whose mounts are all local', () => {
+it('if all mounts are local, the disk device of a directory is selected for measuring space with the systeminformation library', () => {
   expect(deviceForFsSize(server, '/var/lib/etcd/member')).toBe('/dev/vdb');
   expect(deviceForFsSize(server, '/var/lib/etcd-agent')).toBe('/dev/vda1');
   expect(deviceForFsSize(server, '/run/etcd')).toBeUndefined();
 });
 
 it.each(['nfs4', 'cifs', 'fuse.sshfs', 'autofs', 'zfs'])(
-  'does not use systeminformation if the host has a mount of type %s',
+  'disk space is not measured with the systeminformation library if the host has a mount of type %s',
   (type) => {
     expect(deviceForFsSize([...server, mount('/mnt', type)], '/var/lib/etcd')).toBeUndefined();
   },
 );
 
 it.each([import.meta.dirname, '/dev'])(
-  'measures a directory in %s that does not exist yet',
+  'for a directory under %s that does not exist yet, the size and free space of the parent volume are reported',
   async (parent) => {
     const { blocks, bsize } = statfsSync(parent);
     const { sizeBytes, availableBytes } = await volumeSpace(`${parent}/no/such`);

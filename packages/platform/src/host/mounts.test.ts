@@ -46,7 +46,7 @@ test.each([
   ['/var/lib/containers/merged/etc', 'overlay'],
   // This tmpfs is mounted over the xfs, and the topmost mount wins.
   ['/var/lib/etcd/member', 'tmpfs'],
-])('%s is on a file system of type %s', (path, type) => {
+])('the mount lookup resolves the path %s to the innermost, topmost mount, of type %s', (path, type) => {
   expect(mountAt(parseMountInfo(mountInfo), path)?.fileSystemType).toBe(type);
 });
 

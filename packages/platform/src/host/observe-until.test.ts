@@ -13,7 +13,7 @@ function fakeClock(): Clock {
   };
 }
 
-it('returns the first observation that satisfies the condition', async () => {
+it('polling returns the first result that satisfies the condition', async () => {
   const clock = fakeClock();
   let observations = 0;
   const third = await observeUntil(
@@ -24,7 +24,7 @@ it('returns the first observation that satisfies the condition', async () => {
   expect([third, clock.monotonicMs()]).toEqual([3, 1_200]);
 });
 
-it('returns the last observation at the deadline, and observes once if it has already passed', async () => {
+it('polling returns the last result at the deadline, and polls once even if the deadline has already passed', async () => {
   const clock = fakeClock();
   let observations = 0;
   const observe = async () => (observations += 1);

@@ -25,7 +25,7 @@ test.each([
   ['/data/etcd', undefined],
   // The file system itself is read-only, so relaxing the sandbox would not help.
   ['/boot/rescue/etcd', undefined],
-])('the sandbox restriction on %s is %j', (path, closed) => {
+])('the systemd sandbox setting that blocks writes to %s, if any, is identified as %j', (path, closed) => {
   expect(findSandboxRestriction(mounts, path)).toEqual(closed);
 });
 

@@ -47,7 +47,7 @@ afterEach(async () => {
   running = undefined;
 });
 
-describe('a link', () => {
+describe('a WebSocket connection over TLS', () => {
   it('carries frames in both directions and exports the same TLS key on both sides', async () => {
     const { arrived } = await serve();
     const channel = await dialLink(options());
@@ -111,11 +111,11 @@ describe('a link', () => {
 describe.each([
   ['listener', rawClient],
   ['client', rawServer],
-])('the %s limits the memory of one message', (_side, connect) => {
+])('the %s closes the WebSocket with code 1008 if a message arrives in too many pieces', (_side, connect) => {
   it.each([
     [16, 'delivered'],
     [17, 1008],
-  ])('%i fragments: %s', async (count, expected) => {
+  ])('a message split into %i WebSocket fragments has the outcome %s', async (count, expected) => {
     const { ws, channel } = await connect();
     for (let n = 1; n <= count; n += 1) ws.send('x', { fin: n === count });
     expect(await outcomeOf(ws, channel)).toBe(expected);
@@ -124,7 +124,7 @@ describe.each([
   it.each([
     [4_000, 'delivered'],
     [4_200, 1008],
-  ])('%i TLS records: %s', async (count, expected) => {
+  ])('a message split into %i TLS records has the outcome %s', async (count, expected) => {
     const { ws, socket, channel, masked } = await connect();
     const outcome = outcomeOf(ws, channel);
     // The header of a text frame with a 16-bit length. Clients must add a mask (RFC 6455 section 5.2).
@@ -136,7 +136,7 @@ describe.each([
   });
 });
 
-describe('a failed dial reports its stage', () => {
+describe('a failed connection attempt reports the stage at which it failed', () => {
   it('connect: nothing is listening', async () => {
     const error = await failure(dialLink({ ...options(), port: 1 }));
     expect(error).toMatchObject({ stage: 'connect', code: 'ECONNREFUSED' });

@@ -164,7 +164,7 @@ test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
       writeFileSync(unit.firstStartPermitFile, '');
     },
   ],
-])('if %s, the start condition is %s', async (_what, expected, change) => {
+])('after the agent has approved the WAL, if %s, the condition for starting etcd is %s', async (_what, expected, change) => {
   const fixture = world();
   await fixture.markDiskVerified();
   await change(fixture);
@@ -172,7 +172,7 @@ test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
   expect(conditionBySystemd(fixture.unit)).toBe(expected);
 });
 
-test('a manually created disk-verified file lets systemd start etcd on the existing WAL', async () => {
+test("an operator can let systemd start etcd on a WAL that changed after the agent's check by writing an empty approval file", async () => {
   const { unit, wal, markDiskVerified } = world();
   await markDiskVerified();
   rmSync(wal(segments[1]!));
@@ -180,7 +180,7 @@ test('a manually created disk-verified file lets systemd start etcd on the exist
   expect(conditionBySystemd(unit)).toBe('met');
 });
 
-describe.runIf(process.platform === 'linux')('after a stop, without the agent', () => {
+describe.runIf(process.platform === 'linux')('starting a stopped etcd while the agent is not running', () => {
   /** Stops an etcd that has written past the WAL mark. `meanwhile` runs while etcd has its WAL open. */
   async function stopped(
     meanwhile: (fixture: World) => unknown = () => {},
@@ -207,7 +207,7 @@ describe.runIf(process.platform === 'linux')('after a stop, without the agent', 
     contradictsStopMark(linuxFiles, { ...unit, walDir: wal() }, await currentBootId());
 
   test.each([{}, { JOB: 'restart' }, { SERVICE_RESULT: 'signal' }])(
-    'etcd can start once on unchanged data: %j',
+    'is allowed once if the data has not changed since the stop (systemd stop variables: %j)',
     async (variables) => {
       const fixture = await stopped(undefined, variables);
       expect(await contradicts(fixture)).toBe(false);
@@ -217,7 +217,7 @@ describe.runIf(process.platform === 'linux')('after a stop, without the agent', 
     },
   );
 
-  test('a start on a copy that lacks the last write is refused until the current data is restored', async () => {
+  test('is refused on an older WAL copy that lacks the last write, until the current WAL is restored', async () => {
     const fixture = await stopped();
     const { unit, at, wal } = fixture;
     cpSync(wal(), at('newest'), { recursive: true });
@@ -232,14 +232,14 @@ describe.runIf(process.platform === 'linux')('after a stop, without the agent', 
     expect(conditionBySystemd(unit)).toBe('met');
   });
 
-  test("an operator's approval overrides the stop mark", async () => {
+  test('is allowed even on an older WAL copy if an operator creates the approval file', async () => {
     const { unit, at, wal } = await stopped();
     cpSync(at('older'), wal(), { recursive: true });
     writeFileSync(unit.diskVerifiedFile, '\n');
     expect(conditionBySystemd(unit)).toBe('met');
   });
 
-  test('a start is refused if the configuration names another data or WAL directory', async () => {
+  test('is refused if the configuration names another data or WAL directory', async () => {
     const { unit, at } = await stopped();
     expect(conditionBySystemd(unit, { ETCD_DATA_DIR: at('other') })).toBe('unmet');
     expect(conditionBySystemd(unit, { ETCD_WAL_DIR: at('older') })).toBe('unmet');
@@ -257,7 +257,7 @@ describe.runIf(process.platform === 'linux')('after a stop, without the agent', 
         renameSync(at('older'), wal());
       },
     ],
-  ])('a start is refused if %s', async (_what, meanwhile, variables) => {
+  ])('is refused if %s', async (_what, meanwhile, variables) => {
     expect(conditionBySystemd((await stopped(meanwhile, variables)).unit)).toBe('unmet');
   });
 });

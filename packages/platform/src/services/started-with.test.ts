@@ -31,7 +31,7 @@ function startBySystemd(unit: ReturnType<typeof world>): void {
   execFileSync('/bin/sh', ['-c', line.replaceAll('$$', '$').replaceAll('%%', '%')], { stdio: 'ignore' });
 }
 
-test('systemd and the supervisor write the same start record, which matches the current files', async () => {
+test('systemd and the built-in supervisor write the same record of the binary, CA files and settings that etcd started with', async () => {
   const unit = world();
   startBySystemd(unit);
   const bySystemd = readFileSync(unit.startedWithFile, 'utf8');
@@ -43,7 +43,7 @@ test('systemd and the supervisor write the same start record, which matches the 
   expect(recorded!.settings).toBe(readFileSync(unit.environmentFile, 'utf8'));
 });
 
-test('a changed binary, CA file and setting are each detected', async () => {
+test('a change to the binary, a CA file or a setting since etcd started is detected', async () => {
   const unit = world();
   startBySystemd(unit);
   const recorded = (await readStartedWith(linuxFiles, unit.startedWithFile))!;
@@ -61,7 +61,7 @@ test('a changed binary, CA file and setting are each detected', async () => {
   expect(now.settings).not.toBe(recorded.settings);
 });
 
-test('a start that cannot be recorded removes the previous record', async () => {
+test("if etcd's CA and settings files are missing at a start, the record of what it last started with is removed", async () => {
   const unit = world();
   startBySystemd(unit);
   rmSync(unit.trustFiles[0]!);
@@ -72,7 +72,7 @@ test('a start that cannot be recorded removes the previous record', async () => 
   expect(await readStartedWith(linuxFiles, unit.startedWithFile)).toBeUndefined();
 });
 
-test('for an etcd that is already running, a binary newer than its start counts as changed', async () => {
+test('a binary that was modified after the running etcd started is recorded as different from the one in use', async () => {
   const unit = world();
   await recordStart(linuxFiles, unit, new Date(Date.now() + 60_000));
   expect(await readStartedWith(linuxFiles, unit.startedWithFile)).toEqual(

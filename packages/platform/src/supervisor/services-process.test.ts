@@ -117,7 +117,7 @@ test('start fails without an installed unit, and reinstalling the same unit chan
   });
 });
 
-test('etcd starts on an empty data directory only with a first-start permit', async () => {
+test('etcd starts on an empty data directory only if the marker file that permits a first start exists', async () => {
   const { unit, open, starts } = world('run', 'nothing');
   const manager = await open();
   await manager.install(unit);
@@ -386,7 +386,7 @@ test('if the agent is killed before recording the PID, the next one adopts etcd 
   }
 });
 
-test('if the agent is killed before spawning etcd, the next one starts it only on request', async () => {
+test('if the agent is killed just before spawning etcd, the restarted agent does not start etcd until asked to', async () => {
   const { unit, stateFile, open, starts } = world();
   const first = runChildProgram(agent, [stateFile, JSON.stringify(unit), 'starting', 'after']);
   await first.line();
@@ -448,7 +448,7 @@ test('an adopted etcd is restarted when it exits', async () => {
   await until(second, 'active');
 });
 
-test('etcd is neither started nor restarted unless the disk was verified during this boot', async () => {
+test("etcd is neither started nor restarted unless the agent's approval of its data carries the current boot ID", async () => {
   const { unit, at, open, starts } = world();
   const diskVerifiedFile = at('cleared');
   const manager = await open();
@@ -470,7 +470,7 @@ test('etcd is neither started nor restarted unless the disk was verified during 
   expect(starts()).toEqual([pid]);
 });
 
-test('a verified disk does not replace the first-start permit on an empty data directory', async () => {
+test('etcd does not start on an empty data directory without the first-start marker file, even if the agent has approved the disk', async () => {
   const { unit, at, open, starts } = world('run', 'nothing');
   writeFileSync(at('cleared'), `${await currentBootId()}\n`);
   const manager = await open();
@@ -529,7 +529,7 @@ test("an unrelated process that reuses etcd's PID is neither adopted nor killed"
   expect(stranger.exitCode ?? stranger.signalCode).toBeNull();
 });
 
-test('closing the manager leaves etcd running and stops supervising it', async () => {
+test('closing the process supervisor leaves etcd running, and etcd is no longer restarted if it exits', async () => {
   const { unit, open, running, starts } = world();
   const manager = await open();
   await manager.install(unit);

@@ -49,7 +49,7 @@ test("lines are grouped by run with etcd's output before its exit, regardless of
   ]);
 });
 
-test("if a run's start is missing, systemd's message is placed at its end", () => {
+test("if the journal excerpt lacks the start of an etcd run, systemd's exit message still follows that run's output", () => {
   const text = journal(etcd('a', 'stdout', 'last words'), systemd('a', 'Main process exited'));
   expect(linesByRun(text)).toBe('last words\nMain process exited\n');
 });

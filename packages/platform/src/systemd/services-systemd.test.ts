@@ -173,7 +173,7 @@ test('the cached state is refreshed when it expires, after a start, and when etc
   expect(await countQueries(2)).toBe(2);
 });
 
-test('the cached state is discarded when the unit is masked, and when a full observation disagrees', async () => {
+test('the cached unit state is discarded when the unit is masked, and when an uncached query returns a different state', async () => {
   const clock = skippingClock();
   const unitDirectory = temporaryDirectory();
   const active = `${loaded}ActiveState=active\nMainPID=${process.pid}\n`;
@@ -262,7 +262,7 @@ test('a start clears an earlier failure first and does not wait for etcd to join
   ]);
 });
 
-test('a waiting or blocked start is not reported as a crash, and a stop removes the start markers', async () => {
+test('a pending start or one blocked by a pre-start check is not reported as a crash, and a stop deletes the start approval files', async () => {
   const directory = temporaryDirectory();
   const at = (name: string) => join(directory, name);
   let shown = 'ActiveState=activating\nSubState=start-pre\n';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { renderThrowawayUnit } from './throwaway-unit.js';
 
-test("a throwaway unit inherits the member's limits and sandbox, but nothing that acts on the member", () => {
+test('the unit of a temporary etcd inherits the limits and sandbox of etcd.service, but not its hooks, directories or environment', () => {
   const real = [
     '[Unit]',
     'OnFailure=live.service',

@@ -62,7 +62,7 @@ test('the user is set only if given, and the start condition checks a separate W
   expect(text).toContain('\nWorkingDirectory=/srv\n');
 });
 
-test('a unit without disk verification only guards against an empty data directory', () => {
+test("if the agent's approval of the data is not required, the drop-in's only start check is that a WAL exists", () => {
   const { diskVerifiedFile: _, ...without } = unit;
   expect(renderDropIn(without).match(/^(ExecCondition|ExecStartPre|ExecStopPost)=.+/gm)).toEqual([
     expect.stringMatching(/^ExecStartPre=\+.*there is no write-ahead log/),
@@ -89,7 +89,7 @@ test.each([
   ['an empty path', { firstStartPermitFile: '' }],
   ['a path with the | prefix of a triggering condition', { diskVerifiedFile: '|/run/etcd-agent/cleared' }],
   ['a user with a line feed', { user: 'etcd\nUser=root' }],
-])('%s is rejected', (_what, change) => {
+])('rendering the etcd drop-in fails for a setting with %s', (_what, change) => {
   expect(() => renderDropIn({ ...unit, ...change })).toThrow(
     expect.objectContaining({ name: 'ServiceError' }),
   );

@@ -107,7 +107,7 @@ describe("the caller's role", () => {
     expect(callerRole(identityOf(['etcd-agent://prod/monitor/etcd0']), 'prod')).toBeUndefined();
   });
 
-  it('is peer for an agent that is named coordinator', () => {
+  it('is peer, not coordinator, for an agent whose node name is coordinator', () => {
     expect(callerRole(identityOf(['etcd-agent://prod/agent/coordinator']), 'prod')).toBe('peer');
   });
 });

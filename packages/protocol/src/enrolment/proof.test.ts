@@ -28,7 +28,7 @@ describe('the enrolment key', () => {
     expect(enrolmentKey('BAECAwQFBgcICQoLDA0ODw', exporter)).not.toEqual(key);
   });
 
-  it('cannot be derived from a short exporter value or secret', () => {
+  it('cannot be derived if the TLS exporter value or the join token secret is too short', () => {
     expect(() => enrolmentKey(sampleToken.secret, exporter.slice(1))).toThrow(RangeError);
     expect(() => enrolmentKey(sampleToken.secret, new Uint8Array())).toThrow(RangeError);
     expect(() => enrolmentKey(sampleToken.secret.slice(4), exporter)).toThrow(RangeError);
@@ -36,7 +36,7 @@ describe('the enrolment key', () => {
   });
 });
 
-describe('a proof', () => {
+describe('the HMAC proof that a party knows the join token', () => {
   it("from the coordinator cannot be reflected as the agent's proof, even for the same hash", () => {
     fc.assert(
       fc.property(hashes, (hash) => {
@@ -58,7 +58,7 @@ describe('a proof', () => {
   it.each([
     ['coordinator', coordinatorProof],
     ['agent', agentProof],
-  ] as const)('from the %s depends on the cluster, node and hash', (_who, proof) => {
+  ] as const)('from the %s changes with the cluster name, the node name and the hash of the CA or public key', (_who, proof) => {
     const inputs = fc.tuple(names, names, hashes);
     fc.assert(
       fc.property(inputs, inputs, (left, right) => {

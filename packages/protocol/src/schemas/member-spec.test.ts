@@ -10,7 +10,7 @@ const withEtcd = (change: Partial<Record<keyof MemberSpec['etcd'], unknown>>) =>
   etcd: { ...sampleSpec.etcd, ...change },
 });
 
-describe('a member spec', () => {
+describe('the member configuration that is sent to an agent', () => {
   it('round-trips through JSON', () => {
     expect(memberSpecSchema.parse(JSON.parse(JSON.stringify(sampleSpec)))).toEqual(sampleSpec);
   });
