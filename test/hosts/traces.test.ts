@@ -21,7 +21,7 @@ interface Link {
 }
 
 if (isKilledRun) {
-  test('waits until it is killed', runUntilKilled, 600_000);
+  test('the child test run waits until it is killed by the parent run, which checks what is left behind', runUntilKilled, 600_000);
 } else {
   const file = fileURLToPath(import.meta.url);
   const booting = await killedRun(file, 'booting');
@@ -29,7 +29,7 @@ if (isKilledRun) {
   await hostSuite(
     () => {},
     (lab) => {
-      test('a run that is killed while its hosts boot leaves resources behind, but does not block the next run', () => {
+      test('a test run that is killed while its test hosts boot leaves resources behind, but does not block the next run', () => {
         expect(booting?.left).toContain(`network namespace ${labNamespace}`);
         expect(atWork?.pids.length).toBeGreaterThan(10);
       });
@@ -42,7 +42,7 @@ if (isKilledRun) {
       });
 
       test.each([labNamespace, ...fiveHostNames.map((name) => namespaceOf(name))])(
-        '%s has no route or link that leads out of the lab',
+        'network namespace %s has no route or link that leads out of the isolated test network',
         async (namespace) => {
           const ip = (...words: string[]) => must('ip', ['-json', '-n', namespace, ...words]);
           for (const family of ['-4', '-6']) {

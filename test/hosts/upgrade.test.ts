@@ -55,7 +55,7 @@ function defineTests(lab: Lab): void {
     });
   }
 
-  test('three members run etcd 3.4, and none has a pending restart', async () => {
+  test('before the upgrade, bootstrap starts three members on etcd 3.4, and none has a pending restart', async () => {
     await Promise.all(lab.hosts.map((host) => host.must('systemctl', 'enable', '--now', 'etcd-agent')));
     await initialise(lab, fastHealing);
     for (const host of lab.hosts) {

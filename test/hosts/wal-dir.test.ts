@@ -49,7 +49,7 @@ function defineTests(lab: Lab): void {
     expect(await property(etcd0, 'etcd', 'RequiresMountsFor')).toContain(walDir);
   });
 
-  test('systemd restarts a crashed etcd only while both directories are in place', async () => {
+  test('systemd restarts a crashed etcd only while its original data directory and separate WAL directory are in place', async () => {
     await until('a WAL mark', 30_000, async () =>
       asExpected(await etcd0.must('sh', '-c', 'grep -c "\\.wal " /run/etcd-agent/cleared; true'), '1'),
     );
@@ -87,7 +87,7 @@ function defineTests(lab: Lab): void {
     await waitForHealthyCluster(lab);
   });
 
-  test('the sandboxed agent repairs a lost WAL and moves a WAL', async () => {
+  test('the agent, inside its systemd sandbox, repairs a member that lost its WAL and moves the WAL to a new directory', async () => {
     const before = await waitForHealthyCluster(lab);
     await etcd1.must('sh', '-c', `rm -r ${walDir}/*`);
     await until('a new member', 120_000, async () => {

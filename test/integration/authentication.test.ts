@@ -18,7 +18,7 @@ beforeAll(async () => {
   return () => cluster.close();
 });
 
-test('dry runs change nothing, and check repeats the warnings of auth enable', async () => {
+test('dry runs of auth enable and auth disable change nothing, and the check command repeats the warnings of auth enable', async () => {
   const accessFindings = async () =>
     (await json('check')).findings.filter(({ check }: { check: string }) => check === 'access');
   expectExit(await run('auth', 'enable', '--dry-run'), 0, 'nothing was changed');
@@ -46,7 +46,7 @@ test('a restore that disables authentication is reported until it is enabled aga
   expect(await json('auth', 'status')).toMatchObject({ enabled: true });
 });
 
-test('a missing user is reported for a new client and after a restore, and an undo clears the warning', async () => {
+test('a client without an etcd user is reported when its certificate is issued, and when a snapshot restore removes its user', async () => {
   const addUser = async (name: string) => {
     expectExit(await cluster.etcdctl(['user', 'add', `${name}:secret`]), 0);
     expectExit(await cluster.etcdctl(['user', 'grant-role', name, 'root']), 0);

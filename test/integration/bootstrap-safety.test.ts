@@ -104,7 +104,7 @@ describe('an unfinished bootstrap', () => {
     expect(readdirSync(wal).some((name) => name.endsWith('.wal'))).toBe(true);
   });
 
-  test('refuses --reset once it has completed, and keeps the processes and the record', async () => {
+  test('can no longer be reset once it has completed: --reset is refused, and no etcd is restarted', async () => {
     const before = { pids: cluster.etcdPids(), record: cluster.record() };
     expectExit(await cluster.bootstrap('--reset'), 6, 'already completed', 'live cluster');
     expect({ pids: cluster.etcdPids(), record: cluster.record() }).toEqual(before);
@@ -134,7 +134,7 @@ describe('a bootstrapped cluster', () => {
     writeFileSync(file, topologyOf(cluster));
   });
 
-  test('in watch mode never starts a member that lost its data directory', async () => {
+  test('never starts a member that lost its data directory if the agents are set only to watch, not to repair', async () => {
     const [, node] = cluster.nodes;
     await node!.terminateAgent();
     await killAndWait(node!.etcdPid()!);

@@ -90,7 +90,7 @@ test('state import with a wrong passphrase exits with code 7 and creates no stat
   expect(fingerprint(nowhere)).toEqual([]);
 });
 
-test('a stale state directory is refused, but importing an old export refreshes its generation', async () => {
+test('a state directory with an outdated configuration version is refused, but state import fetches the current version from the agents', async () => {
   const stale = join(cluster.dir, 'stale');
   const old = join(cluster.dir, 'old.sealed');
   const learnt = join(cluster.dir, 'learnt');
@@ -122,7 +122,7 @@ test('a stale state directory is refused, but importing an old export refreshes 
   expect(cluster.etcdPids()).toEqual(pids);
 });
 
-test('a re-enrolled node gets a new certificate in a new generation, and no etcd restarts', async () => {
+test('after a node is re-enrolled, bootstrap records its new certificate as a new configuration version and restarts no etcd', async () => {
   const pids = cluster.etcdPids();
   const learnt = join(cluster.dir, 'learnt');
   const before = cluster.record(learnt)!.generation;

@@ -63,7 +63,7 @@ test('five nodes become one healthy cluster that tolerates two failures', async 
   expect(JSON.parse(stdout)).toMatchObject({ quorum: { voters: 5, healthy: 5, tolerates: 2 } });
 });
 
-test("the runbook's three cfssl files set the certificate subject, issuer and expiry", async () => {
+test('existing cfssl files (CA CSR, certificate CSR and signing config) set the certificate subject, issuer and expiry', async () => {
   cluster = await testCluster({
     nodes: 1,
     pki: '{ caCsr: etcd-root-ca-csr.json, csr: etcd-csr.json, config: etcd-gencert.json }',

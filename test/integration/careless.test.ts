@@ -12,7 +12,7 @@ const seeds = rotatingSample([1, 2, 3, 4], 2).map((seed) => ({
 }));
 
 test.each(seeds)(
-  'etcd $version survives a careless operator, seed $seed',
+  'a cluster on etcd $version survives a random sequence of careless operator commands (seed $seed)',
   { timeout: 900_000 },
   async (options) => {
     const { failure } = await runSeed(options);

@@ -102,7 +102,7 @@ describe('certificates', () => {
     expect((await stop()).failures).toEqual([]);
   });
 
-  test('recover with one renewal if the CA was renewed but the members still use the expired copy', async (context) => {
+  test('work again after one renewal if the CA was renewed, but the running members still use its old, expired certificate', async (context) => {
     const world = await startWorld(context, '6m45s', '6m45s');
     const { cluster } = world;
     extendLifetimes(world);

@@ -24,7 +24,7 @@ const variants: readonly Variant[] = [
 ];
 const healing = '{ watch: 500ms, evidence: 500ms, stopped: 3s, removed: 3s, replace: 3s, hold: 0s }';
 
-describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) => {
+describe.each(variants)('password login to etcd, with the setting clientCertificates: %s, on etcd %s', (mode, version) => {
   let cluster: TestCluster;
   const run = (...args: string[]) => cluster.coordinator(args);
   const json = async (...args: string[]) => JSON.parse((await run(...args, '-o', 'json')).stdout);
@@ -106,7 +106,7 @@ describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) =
   });
   afterAll(() => cluster.close());
 
-  test('a certificate is not an identity, and `env` supplies the password without printing it', async () => {
+  test('a client certificate alone does not log in, and the env command gives etcdctl the password without printing it', async () => {
     expect((await cluster.etcdctl(['get', 'key'])).code).not.toBe(0);
     expect((await logIn(cluster.nodes[0]!)).status).toBe(mode === 'ignore' ? 200 : 0);
     const { stdout } = await run('env');
@@ -120,7 +120,7 @@ describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) =
     expect(stdout).not.toContain(readFileSync(loginFile(), 'utf8').trim().split(':')[1]);
   });
 
-  test('a wiped member is repaired while a gateway client with a common name writes', () =>
+  test('a wiped member is repaired while a client whose certificate has a common name writes through the JSON gateway', () =>
     whileWriting('repair', 'named', async () => {
       const node = cluster.node('etcd1');
       const member = async () =>
@@ -136,7 +136,7 @@ describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) =
       );
     }));
 
-  test('a snapshot is restored, but one that lacks the user is refused before any change', async () => {
+  test("restore accepts a snapshot that has the coordinator's etcd user, and refuses one in which that user lacks the root role", async () => {
     expectExit(await run('snapshot', 'save', path('with.db')), 0);
     const [user] = readFileSync(loginFile(), 'utf8').split(':');
     expectExit(await asRoot('user', 'revoke-role', user!, 'root'), 0);
@@ -156,7 +156,7 @@ describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) =
     expect((await asRoot('get', 'later')).stdout).toBe('');
   });
 
-  test('maintenance commands work, and `state refresh` recovers the password', async () => {
+  test('defrag and auth status work with the password, and state refresh recovers a deleted password file', async () => {
     expectExit(await run('defrag', '--yes', '--force'), 0);
     expect(await json('auth', 'status')).toMatchObject({ enabled: true });
     expectExit(await run('certs', 'revoke', 'app', '--dry-run'), mode === 'ignore' ? 6 : 0);
@@ -190,7 +190,7 @@ describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) =
     expect(holders.map((file) => statSync(file).mode & 0o777)).toEqual(holders.map(() => 0o600));
   });
 
-  test('hardening warns, keeps a client without a common name writing, and deletes the user', async () => {
+  test("switching to certificate login deletes the coordinator's etcd user, and a client without a common name keeps writing", async () => {
     const items = async () => (await json('status')).hardening.map(({ id }: { id: string }) => id);
     expect(await items()).toContain('etcd.clientCertificates');
     expectExit(await run('certs', 'client', 'app', '--no-cn', '--out', path('unnamed')), 0);
@@ -205,7 +205,7 @@ describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) =
     expect(await items()).toEqual([]);
   });
 
-  test('setting the key again creates a new user, which older data lacks', async () => {
+  test('switching back to password login creates a new etcd user, so restoring data from before the switch is refused', async () => {
     setMode(mode);
     expectExit(await run('apply', '-f', cluster.topologyFile, '--yes'), 0);
     expect((await json('auth', 'status')).users).toHaveLength(3);

@@ -36,7 +36,7 @@ function signerOf(root: Ca) {
   return { cert: join(root.dir, 'cert.pem'), signer: [createSigner(root, 'serverAuth,clientAuth')] };
 }
 
-test('a chain that only Go rejects stops the bootstrap, and later unusable CAs change nothing', async () => {
+test("bootstrap stops on a certificate that only Go's TLS rejects, and a running cluster refuses unusable company CAs", async () => {
   const { cluster, operator, company, expectRefused } = await setUp();
   const { root } = await company(1);
   const etcdCa = signerOf(root);
@@ -64,7 +64,7 @@ test('a chain that only Go rejects stops the bootstrap, and later unusable CAs c
   await operator.issue('app');
 });
 
-test('a rotation can be aborted at every stage, and a resumed one changes nothing before its prompt', async () => {
+test('a CA rotation killed at any stage can be aborted, and resuming it changes nothing before confirmation', async () => {
   const { site, cluster, operator, company, expectRefused } = await setUp();
   await operator.mustBootstrap(1);
   const key = () => readFileSync(join(cluster.stateDir, 'ca', 'etcd-root-ca-key.pem'), 'utf8');
@@ -113,7 +113,7 @@ test('a rotation can be aborted at every stage, and a resumed one changes nothin
   await operator.expectHealthy();
 });
 
-test('--stolen locks out previous clients and the operator: same root, to a signer, and from a signer', async () => {
+test('rotate-ca --stolen locks out all previous certificates, with a new CA under the same root or to and from an external signer', async () => {
   const { operator, company } = await setUp();
   const { clients } = operator;
   const first = await company(2);
@@ -129,7 +129,7 @@ test('--stolen locks out previous clients and the operator: same root, to a sign
   await operator.expectHealthy();
 });
 
-test('a certificate that fails only on the real member is rolled back, and renewal replaces a revoked operator key', async () => {
+test('certs renew rolls back a certificate that fails once installed on a member, and replaces a revoked operator key', async () => {
   const { cluster, operator, company } = await setUp();
   const etcdCa = signerOf((await company(1)).root);
   await operator.mustBootstrap(3, { etcdCa });
@@ -155,7 +155,7 @@ test('a certificate that fails only on the real member is rolled back, and renew
   await cluster.must(['health'], { stateDir });
 });
 
-test('peer certificates without clientAuth are a TLS failure, not a lost quorum', async () => {
+test('peer certificates without the clientAuth usage are reported as a TLS failure, not as a lost quorum', async () => {
   const { cluster, operator, company } = await setUp();
   const { root, setting } = await company(1);
   await operator.mustBootstrap(3, { peerCa: setting });

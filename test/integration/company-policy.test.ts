@@ -16,7 +16,7 @@ for name in ca root; do openssl x509 -in $name.pem -outform DER; done > chain.de
 openssl pkey -in ca.key -outform DER -out key.der
 `;
 
-test('server certificates without the default hosts serve etcdctl and the JSON gateway, under a CA in DER', async (context) => {
+test('server certificates without localhost and the node name work for etcdctl and the JSON gateway, with a DER-encoded CA', async (context) => {
   const cluster = await clusterOf(context, {
     version: rotatingEtcd('3.5.30'),
     nodes: 1,

@@ -94,7 +94,7 @@ async function expectConverged(version: string, ...more: string[]): Promise<void
   );
 }
 
-test('rejects options that do not apply', async () => {
+test('apply rejects --package and --parallel without --converge, and --no-restart with it', async () => {
   const apply = ['apply', '-f', cluster.topologyFile];
   expectExit(await cluster.coordinator([...apply, '--package', 'a.deb']), 2, '--converge');
   expectExit(await cluster.coordinator([...apply, '--parallel', '10']), 2, '--converge');
@@ -117,7 +117,7 @@ test('creates no state directory after a refusal, in a dry run or without confir
   expect(existsSync(cluster.stateDir)).toBe(false);
 });
 
-test('creates a cluster despite being killed in each stage, and a second run changes nothing', async () => {
+test('apply --converge creates a cluster despite being killed in each stage, and a second run changes nothing', async () => {
   await killAt(['Create the CAs', 'Install etcd-agent', 'Install etcd on', 'Configure ', 'Start etcd']);
   expect(documentOf(await converge('--yes'))).toMatchObject({ outcome: 'done', changed: true });
   await expectConverged('3.5.16');
@@ -130,7 +130,7 @@ test('refuses hosts of a cluster that the state directory does not know, before 
   expect(existsSync(mistyped)).toBe(false);
 });
 
-test('does not change a setting if a new node could not be added afterward', async () => {
+test('apply --converge changes no setting if the same topology adds a node whose agent cannot be installed', async () => {
   const before = fingerprint(cluster.stateDir);
   edit([0, 1], '3.5.16', 'snapshotCount: 5000,');
   expectExit(await converge('--yes'), 6, '--package');
@@ -138,14 +138,14 @@ test('does not change a setting if a new node could not be added afterward', asy
   await cluster.node('etcd1').startAgent();
 });
 
-test('does not change a setting if the upgrade would be refused afterward', async () => {
+test('apply --converge changes no setting if the same topology requests an unsupported etcd downgrade', async () => {
   const before = fingerprint(cluster.stateDir);
   edit([0, 1], '3.3.25', 'snapshotCount: 5000,');
   expectExit(await converge('--yes'), 6, 'downgrade');
   expect(fingerprint(cluster.stateDir)).toEqual(before);
 });
 
-test('changes a setting, upgrades etcd and adds a node under one plan, despite being killed', async () => {
+test('apply --converge changes a setting, upgrades etcd and adds a node under one plan, despite being killed repeatedly', async () => {
   edit([0, 1], '3.5.30', 'snapshotCount: 5000,');
   const first = cluster.node('etcd0');
   const files = () => [
@@ -215,7 +215,7 @@ test('replaces a lost node, changes a setting and changes the version in one run
   expect((await cluster.etcdctl(['get', 'key'], [cluster.node('etcd4')])).stdout).toBe('key\nvalue\n');
 });
 
-test('works without ssh for manually enrolled hosts, and upgrades to an installed package first', async (context) => {
+test('apply --converge needs no SSH for manually enrolled hosts, and upgrades to a newly installed etcd before changing settings', async (context) => {
   const manual = await clusterOf(context, { nodes: 1, version: '3.4.23' });
   const [node] = manual.nodes as [TestNode];
   const text = readFileSync(manual.topologyFile, 'utf8').replace(

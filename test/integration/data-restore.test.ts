@@ -25,7 +25,7 @@ const bytes = (text: string) => Buffer.from(text, 'latin1');
 const numbered = (prefix: string, count: number, value: string) =>
   Object.fromEntries(Array.from({ length: count }, (_, at) => [`${prefix}${at}`, value]));
 
-describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) => {
+describe.each(variants)('the data restore command, with the setting clientCertificates: %s, on etcd %s', (mode, version) => {
   let cluster: TestCluster;
   let keys: KeyClient;
   let snapshot: string;
@@ -143,7 +143,7 @@ describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) =
     },
   );
 
-  test('--overwrite skips keys that were written or deleted after the comparison', async () => {
+  test('--overwrite skips keys that clients write or delete while the command waits for confirmation', async () => {
     await remove('/app/small/');
     await create({ '/app/small/1': 'changed', '/app/small/2': 'changed' });
     const result = await restoreAfterPrompt(['/app/', '--from', snapshot], async () => {
@@ -217,7 +217,7 @@ describe.each(variants)('clientCertificates: %s with etcd %s', (mode, version) =
     expect(await restore(0, ...source)).toMatchObject({ created: 5 });
   });
 
-  test('a compaction after the comparison stops the restore and suggests a snapshot', async () => {
+  test('--revision fails and suggests a snapshot if etcd is compacted while the command waits for confirmation', async () => {
     const result = await restoreAfterPrompt(['/app/', '--revision', revision], async () =>
       etcdctl('compact', await currentRevision()),
     );

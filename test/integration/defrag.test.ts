@@ -175,7 +175,7 @@ describe(`etcd ${defaultEtcdVersion}`, () => {
     await expectIntact();
   });
 
-  test('the member returns if the coordinator is killed or the agent is stopped or killed, even during a pause', async () => {
+  test('a member stopped for offline defragmentation restarts if the coordinator or the agent dies, even while healing is paused', async () => {
     const node = cluster.node('etcd1');
     await cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'test']);
     const first = await holdDefrag(node);
@@ -206,7 +206,7 @@ describe(`etcd ${defaultEtcdVersion}`, () => {
     expect(statSync(databaseOf(node)).ino).toBe(ino);
   });
 
-  test('if another member fails meanwhile, the copy is cancelled and the quorum returns', async () => {
+  test('if a second member hangs during an offline defragmentation, the defragmentation is cancelled to restore quorum', async () => {
     const { command, release } = await holdDefrag(cluster.node('etcd1'));
     const pid = cluster.node('etcd2').etcdPid()!;
     kill(pid, 'SIGSTOP');
@@ -217,7 +217,7 @@ describe(`etcd ${defaultEtcdVersion}`, () => {
     await expectIntact();
   });
 
-  test('if the tool fails, the member is restarted, and the next attempt is online', async () => {
+  test('if offline defragmentation fails, the member is restarted, and the next defrag runs online', async () => {
     writeFileSync(flag('fail'), '');
     expectExit(await cluster.coordinator(['defrag', 'etcd2']), 1, 'no space left on device');
     rmSync(flag('fail'));
@@ -233,7 +233,7 @@ describe(`etcd ${defaultEtcdVersion}`, () => {
     );
   });
 
-  test('a member with pending changes is not restarted', async () => {
+  test('a member with settings that await a restart is defragmented online, so that it is not restarted', async () => {
     cluster.writeTopology(
       cluster.topologyText(undefined, '{ watch: 1s }').replace('etcd: { ', 'etcd: { snapshotCount: 5000, '),
     );
@@ -245,14 +245,14 @@ describe(`etcd ${defaultEtcdVersion}`, () => {
     expect(cluster.etcdPids()).toEqual(pids);
   });
 
-  test('with an agent stopped, the pause is announced and every member is defragmented online', async () => {
+  test('if one agent is stopped, defrag warns that clients will be blocked and defragments every member online', async () => {
     await cluster.node('etcd2').terminateAgent();
     const plan = await cluster.must(['defrag', '--dry-run']);
     expect(plan.stderr).toMatch(/clients of etcd0 pause .* the agent on etcd2 is not responding/);
     expect((await defrag()).map(({ method }) => method)).toEqual(['online', 'online', 'online']);
   });
 
-  test('during NOSPACE, a dead host is skipped without --yes', async () => {
+  test('during a NOSPACE alarm, defrag skips a dead host without requiring --yes', async () => {
     await raiseAlarm(cluster, cluster.nodes[0]!, 'NOSPACE', (await admins[0]!.status()).memberId);
     await cluster.must(['member', 'move-leader', 'etcd0']);
     await cluster.node('etcd2').killEtcd();

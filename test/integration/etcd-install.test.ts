@@ -67,7 +67,7 @@ test('init refuses an archive with a SHA-256 mismatch and creates no state', asy
   expect(existsSync(join(cluster.stateDir, 'cluster.yaml'))).toBe(false);
 });
 
-test('init stores the archive by hash; check and a dry run report the upload but send nothing', async () => {
+test('init stores the etcd archive by hash; check and a dry run of the installation report the pending upload but send nothing', async () => {
   topologyWith(good);
   await cluster.prepare();
   expect(sizeOf(join(cluster.stateDir, 'etcd', good.sha256))).toBe(statSync(good.file).size);
@@ -206,7 +206,7 @@ test('apply does not store a binary for another architecture while the cluster r
   expect(existsSync(join(cluster.stateDir, 'etcd', foreign.sha256))).toBe(false);
 });
 
-test('install refuses another version while members run, and bootstrap still succeeds', async () => {
+test('installing another etcd version is refused while members run, and a rerun of bootstrap still succeeds', async () => {
   const pids = cluster.etcdPids();
   topologyWith(etcdArchive(cluster.dir, '3.5.16'));
   expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);

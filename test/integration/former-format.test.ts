@@ -11,7 +11,7 @@ import { skewedClockEnv } from '../support/faketime.js';
 import { programs } from '../support/programs.js';
 import { rcloneProgram, s3Missing, s3NotRun } from '../support/s3-server.js';
 
-test('format 1 opens with its cluster, state export and snapshot, and the cluster keeps working', () => {
+test('a cluster, state export and snapshot saved by an earlier release (storage format 1) still work', () => {
   const stdout = runFixture(
     1,
     '3.4.23',
@@ -37,7 +37,7 @@ echo "imported: $(coordinator --state imported status 2>&1 | head -1)"
   expect(stdout).toMatch(/imported: Cluster playground/);
 });
 
-test('format 2 opens in the middle of a CA rotation, the rotation completes, and a revoked client stays rejected', () => {
+test('a CA rotation begun by an earlier release (storage format 2) completes, and a revoked client stays rejected', () => {
   const stdout = runFixture(
     2,
     '3.5.30',
@@ -80,7 +80,7 @@ echo "restored: $(keys)"
   expect(stdout).toContain('advice: 0\n');
 });
 
-test('format 3 opens in the middle of an apply, with settings on trial, and the apply completes', () => {
+test('a settings change left unfinished by an earlier release (storage format 3) is completed by the apply command', () => {
   const stdout = runFixture(
     3,
     '3.5.30',
@@ -100,7 +100,7 @@ test('format 3 opens in the middle of an apply, with settings on trial, and the 
   expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
 });
 
-test('format 4 opens in the middle of a CA rotation, and its export can abort that rotation', () => {
+test("a CA rotation begun by an earlier release (storage format 4) can be aborted after importing that release's state export", () => {
   const stdout = runFixture(
     4,
     '3.5.30',
@@ -121,7 +121,7 @@ test('format 4 opens in the middle of a CA rotation, and its export can abort th
   expect(stdout).toContain('kept: value-1 value-2 value-3 after-snapshot, revoked: .');
 });
 
-test('format 5 opens with DNS names, a peer address and WALs outside the data directories', () => {
+test('a cluster from an earlier release (storage format 5) with DNS names, a peer address and separate WAL directories still works', () => {
   const stdout = runFixture(
     5,
     '3.5.30',
@@ -140,7 +140,7 @@ test('format 5 opens with DNS names, a peer address and WALs outside the data di
   expect(stdout).toContain('/tmp/etcd-agent-format-5/wal/etcd0/');
 });
 
-test('format 6 opens with kept certificates, a plaintext port and a password login, and can be hardened', () => {
+test('a cluster adopted by an earlier release (storage format 6) still works, and can drop its plaintext port and password login', () => {
   const stdout = runFixture(
     6,
     '3.5.30',
@@ -184,7 +184,7 @@ test.skipIf(s3Missing)(s3Missing ? s3NotRun(format7) : format7, () => {
   expect(stdout).toContain('topology: 2\n');
 });
 
-test('format 8 opens with its monitor certificates and webhook, and the agent CA rotation completes', () => {
+test('metrics certificates and a webhook from an earlier release (storage format 8) still work, and its agent CA rotation completes', () => {
   const stdout = runFixture(
     8,
     '3.5.30',

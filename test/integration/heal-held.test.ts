@@ -44,7 +44,7 @@ test('a member wiped while healing is paused reports the pause, and rejoins afte
   world.expectRepaired(node!, 'rejoinDataGone', oldId);
 });
 
-test('a second repair waits for the hold period, and proceeds when the period is shortened', async () => {
+test('a member wiped again soon after a repair waits for the minimum repair interval, and is repaired once that is shortened', async () => {
   // This is the node that the previous test repaired.
   const node = world.nodes.find((each) =>
     eventLines(each).some((line) => /^decided rejoinDataGone/.test(line)),
@@ -88,7 +88,7 @@ test("a port conflict is reported with etcd's last log line, and etcd starts onc
   });
 });
 
-test('status reports a rewritten etcd.conf during a pause, and a restart once etcd has loaded it', async () => {
+test('while healing is paused, status reports an externally edited etcd.conf, and advises a restart once etcd has loaded the edit', async () => {
   const { cluster } = world;
   const [node] = await world.followers();
   const path = join(node!.confDir, 'etcd.conf');

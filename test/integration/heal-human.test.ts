@@ -19,7 +19,7 @@ beforeAll(async () => {
 });
 
 test.each(['added', 'removing'])(
-  'an agent suspended mid-repair (%s) ends with one healthy member after a manual replacement',
+  'if an operator replaces a member while its agent is suspended mid-repair (stage %s), the node ends with one healthy member',
   async (stage) => {
     const node = world.nodes[0]!;
     await world.round(async () => {
@@ -33,7 +33,7 @@ test.each(['added', 'removing'])(
   },
 );
 
-test('an agent suspended while idle accepts the manually replaced member and starts no repair', async () => {
+test('if an operator replaces a member while its idle agent is suspended, the resumed agent accepts it and starts no repair', async () => {
   const node = world.nodes[1]!;
   const before = repairsOf(node).length;
   let id = '';

@@ -59,7 +59,7 @@ test('with two of three members wiped, no agent acts; restoring the data of one 
   world.expectRepaired(second, 'rejoinDataGone', ids[1]!);
 });
 
-test('after two of three hosts lose power, the first to return waits a minute for the other', async () => {
+test('after two of three hosts lose power, the first to return waits a minute for the other before it starts etcd', async () => {
   const [first, second, third] = world.nodes as [TestNode, TestNode, TestNode];
   const ids = await Promise.all(world.nodes.map((node) => world.memberId(node)));
   const mark = newestEvent(third);

@@ -71,7 +71,7 @@ describe('the command line', () => {
     }
   });
 
-  it('prints the same help from the launcher as from the main program', async () => {
+  it('prints the same help from the launcher script as from dist/main.js', async () => {
     const mainProgram = join(programs.coordinator, '../../dist/main.js');
     for (const args of [['--help'], ['help', 'restore'], ['quota', 'set', '-h'], ['nothing', '--help']]) {
       const [quick, slow] = await Promise.all([

@@ -115,7 +115,7 @@ describe('Ctrl-C during init', () => {
     await cluster.must(['token', 'etcd0']);
   });
 
-  it('is ignored once the state is complete, because a second init would be refused', async () => {
+  it('is ignored once the state directory is fully written, so init exits 0', async () => {
     const cluster = await testCluster({ nodes: 1 });
     mkdirSync(cluster.stateDir, { mode: 0o700 });
     const running = cluster.startCoordinator(['init', '-f', cluster.topologyFile]);

@@ -111,7 +111,7 @@ function startHost(cluster: TestCluster, node: TestNode, plaintextPort: number):
   });
 }
 
-test("the runbook's layout is audited as a client and through agents, and nothing changes", async (context) => {
+test('adopt inspect audits a manually built TLS cluster, both as an etcd client and through agents, and changes nothing', async (context) => {
   const canIsolate = spawnSync('unshare', [...ownProcesses, 'true']).status === 0;
   context.skip(!canIsolate && process.env.CI === undefined, 'PID namespaces are not available');
   const cluster = await clusterOf(context, { version: rotatingEtcd('3.4.23') });

@@ -62,7 +62,7 @@ afterAll(async () => {
   await world?.close();
 });
 
-test("the agent's client certificate is enough to inspect the cluster and initialize a new state directory", async () => {
+test("after the coordinator is lost, an agent's etcd client certificate is enough to inspect the cluster and create a new state", async () => {
   const { cluster, nodes } = world;
   expect((await cluster.coordinator(['status'])).stderr).toContain(
     'docs/recovery.md#the-coordinator-is-lost',
@@ -88,7 +88,7 @@ test("the agent's client certificate is enough to inspect the cluster and initia
   await cluster.must(['init', '-f', cluster.topologyFile]);
 });
 
-test('an agent stays with its coordinator unless root passes --replace-coordinator', async () => {
+test('an enrolled agent refuses a different coordinator unless it is enrolled with --replace-coordinator', async () => {
   const { cluster } = world;
   const node = world.nodes[0]!;
   const identity = node.read('agent', 'identity.json');
@@ -104,7 +104,7 @@ test('an agent stays with its coordinator unless root passes --replace-coordinat
   expect(node.read('agent', 'identity.json')).toBe(identity);
 });
 
-test('re-enrolment leaves etcd running, and a repair waits until every agent has been re-enrolled', async () => {
+test('enrolling agents with a new coordinator leaves etcd running, and repairs wait until every agent is re-enrolled', async () => {
   const { cluster } = world;
   const [first, second, third] = world.nodes as [TestNode, TestNode, TestNode];
   const [pids, identity] = [cluster.etcdPids(), first.read('agent', 'identity.json')];
@@ -137,7 +137,7 @@ test('the previous coordinator cannot reach any agent', async () => {
   expect(agents.map(({ connected }) => connected)).toEqual([false, false, false]);
 });
 
-test('undo returns a taken node to the previous spec and files', async () => {
+test("adopt undo restores a node's previous configuration files after a new coordinator took it over with adopt take", async () => {
   const { cluster } = world;
   const node = cluster.node('etcd0');
   const files = () => [
@@ -152,7 +152,7 @@ test('undo returns a taken node to the previous spec and files', async () => {
   await world.waitUntilHealthy(60_000);
 });
 
-test('take and finish keep the members, their settings and the revocations, and a wiped member is repaired', async () => {
+test('a new coordinator that takes over with adopt take and adopt finish keeps the member IDs, settings and certificate revocations', async () => {
   const { cluster, nodes } = world;
   const kept = async (node: TestNode) => {
     const { etcd, healing, snapshots } = JSON.parse(node.read('agent', 'member-spec.json')!);

@@ -195,7 +195,7 @@ describe(`three members with etcd ${version}`, () => {
   afterAll(() => site?.close());
 
   test.runIf(reportsInUse)(
-    'defragmentation waits for the window and the end of a pause, and does the leader last',
+    'automatic defragmentation waits for the maintenance window and for healing to be resumed, and handles the leader last',
     async () => {
       await site.fragment();
       await site.apply(`${thresholds}, ${closedWindow()}`);
@@ -222,7 +222,7 @@ describe(`three members with etcd ${version}`, () => {
     },
   );
 
-  test('a client writes ten times the quota without an operator, and no acknowledged write is lost', async () => {
+  test('automatic compaction and defragmentation let a client write ten times the quota, and no acknowledged write is lost', async () => {
     await site.apply(`${thresholds}, ${retention}, ${closedWindow()}`);
     await site.overwrite(10 * quotaBytes);
     expect(site.events('done', 'compact:').length).toBeGreaterThan(0);
@@ -246,7 +246,7 @@ describe(`three members with etcd ${version}`, () => {
     expect(outcome).toEqual({ code: 1, stderr: expect.stringContaining('maintenance.emergencyRetention') });
   });
 
-  test('if live data fills the quota, the agents report the largest prefix, stop trying and delete nothing', async () => {
+  test('if live keys fill the quota, the agents report the largest key prefix, stop trying to free space and delete nothing', async () => {
     const written = await site.fill((mark) => `/hoard/${mark}`, 4);
     const report = () => site.events('done', 'measurePrefixes:').at(-1)?.evidence?.prefix1 === '/hoard/';
     await waitFor('a report of the largest prefix', report, waitMs, 200);
@@ -271,7 +271,7 @@ describe(`three members with etcd ${version}`, () => {
     expect(site.cluster.etcdPids()).toEqual(pids);
   });
 
-  test('after the printed advice is followed, the agents defragment and disarm the alarm', async () => {
+  test('after the operator deletes the keys that filled the quota and compacts, the agents defragment and disarm the NOSPACE alarm', async () => {
     await site.cluster.must(['data', 'delete', '/hoard/', '--yes', '--confirm', 'test'], {
       cwd: site.cluster.dir,
     });
@@ -288,7 +288,7 @@ describe(`one member with etcd ${version}`, () => {
   });
   afterAll(() => site?.close());
 
-  test('without a window it is defragmented only on NOSPACE, and compacted only with an emergency retention', async () => {
+  test('without a maintenance window, the agent defragments only on NOSPACE, and compacts only if emergencyRetention is set', async () => {
     if (!version.startsWith('3.3.')) {
       await site.fragment();
       await site.allWaitFor('defragment/noWindow');
@@ -305,14 +305,14 @@ describe(`one member with etcd ${version}`, () => {
   });
 });
 
-describe('interruptions', () => {
+describe('automatic maintenance under faults', () => {
   let site: Site;
   beforeAll(async () => {
     site = await Site.start(version, 3);
   });
   afterAll(() => site?.close());
 
-  test('a member blocked in defragmentation is not restarted, commands wait, and it recovers from a crash', async () => {
+  test('a member that hangs during defragmentation is not restarted, even by a restarted agent, and maintenance resumes after it crashes', async () => {
     await site.fragment();
     const marker = (node: { runDir: string }) => existsSync(join(node.runDir, 'defragmenting'));
     const pids = site.cluster.etcdPids();
@@ -345,7 +345,7 @@ describe('interruptions', () => {
     );
   });
 
-  test('a NOSPACE alarm with enough space is disarmed without discarding history', async () => {
+  test('if a NOSPACE alarm is active although the database is below the quota, the agents disarm it without compacting', async () => {
     await site.apply(`${thresholds}, ${retention}`);
     await raiseAlarm(
       site.cluster,

@@ -161,6 +161,6 @@ test('recovery.md: a restore is undone, keys are deleted, and a lost quorum is r
   await healthy();
 });
 
-test('every command on these pages is covered by a test', () => {
+test('every command in backup.md, maintenance.md and recovery.md is run by a test', () => {
   expect([...commands].filter((command) => !tried.has(command))).toEqual([]);
 });

@@ -82,7 +82,7 @@ test('a replaced member rejoins with a new ID, and its previous data is quaranti
   expect(onTheHost).toMatchObject({ spec: { memberId: newId }, dataDir: { state: 'ours' } });
 });
 
-test('a member removed while running stays out and keeps its data until member replace', async () => {
+test('a running member removed with member remove keeps its data and does not rejoin until member replace is run', async () => {
   const oldId = await world.memberId(third!);
   const written = await whileWriting('removed/', async () => {
     let mark = newestEvent(third!);

@@ -93,7 +93,7 @@ const json = async (...args: string[]) =>
   JSON.parse((await cluster.coordinator([...args, '-o', 'json'])).stdout);
 const healthy = { 'cluster_health{state="healthy"}': 1, cluster_failures_tolerated: 1, person_needed: 0 };
 
-test("a monitor certificate reads the agent's and etcd's metrics", async () => {
+test('a monitoring client certificate can scrape the metrics of both the agent and etcd', async () => {
   const [node] = cluster.nodes as [TestNode];
   const some = expect.any(Number);
   const { blocks, bsize } = statfsSync(node.dataDir);
@@ -121,7 +121,7 @@ test("a monitor certificate reads the agent's and etcd's metrics", async () => {
   expect(relayed.text).toMatch(/^etcd_server_has_leader 1$/m);
 });
 
-test('a monitor certificate grants no other access, and no other certificate can read the metrics', async () => {
+test('a monitoring client certificate grants no access beyond metrics, and no other certificate can read the metrics', async () => {
   const [node, other] = cluster.nodes as [TestNode, TestNode];
   await expect(dialRaw(node.ports.agent, linkPaths.link, subprotocols.link, monitor)).rejects.toMatchObject({
     status: 403,
@@ -138,7 +138,7 @@ test('a monitor certificate grants no other access, and no other certificate can
   }
 });
 
-test('a revocation applies to open connections, and to an agent that was down', async () => {
+test('a revoked monitoring certificate is rejected on open connections, and by an agent that was down during the revocation', async () => {
   const [node, , down] = cluster.nodes as [TestNode, TestNode, TestNode];
   const [leaked, connection] = [await issue('leaked'), keepAliveAgent()];
   expect((await scrape(node, leaked, '/metrics', connection)).status).toBe(200);
@@ -160,7 +160,7 @@ test('a revocation applies to open connections, and to an agent that was down', 
   );
 });
 
-test('a planned change is reported only while its command runs', async () => {
+test('the planned_change_in_progress metric is 1 only while the restart command runs', async () => {
   const [node] = cluster.nodes as [TestNode];
   const running = cluster.startCoordinator(['restart', 'etcd1', '--yes']);
   await expectMetrics(node, { planned_change_in_progress: 1 });
@@ -168,7 +168,7 @@ test('a planned change is reported only while its command runs', async () => {
   expect((await scrape(node, monitor)).text).toMatch(/^etcd_agent_planned_change_in_progress 0$/m);
 });
 
-test('a planned change expires if the coordinator is killed', async () => {
+test('the planned_change_in_progress metric returns to 0 if the coordinator is killed during a rolling restart', async () => {
   const [node] = cluster.nodes as [TestNode];
   const running = cluster.startCoordinator(['restart', '--canary', 'etcd1', '--soak', '5m', '--yes']);
   await expectMetrics(node, { planned_change_in_progress: 1 });
@@ -178,7 +178,7 @@ test('a planned change expires if the coordinator is killed', async () => {
   await cluster.must(['restart', '--yes']);
 });
 
-test('the metrics follow a repair, and a hanging etcd does not block them', async () => {
+test("the agent's metrics count a completed repair, and are still served while etcd hangs", async () => {
   const [node, other, wiped] = cluster.nodes as [TestNode, TestNode, TestNode];
   rmSync(wiped.dataDir, { recursive: true });
   await wiped.killEtcd();
@@ -220,7 +220,7 @@ test.runIf(hasRelease('9bfa68d'))('an older or unconfigured agent serves no metr
 });
 
 test.runIf(hasRelease('9bfa68d'))(
-  'after an upgrade, the commands report the renewal and the restart that are needed',
+  'after an upgrade from an older agent, commands advise the certificate renewal and etcd restart that monitoring needs',
   async () => {
     const [other, release] = [await testCluster({ nodes: 1 }), await releasedPrograms('9bfa68d')];
     onTestFinished(() => other.close());
@@ -268,7 +268,7 @@ test('a revocation survives the reinstallation of a host', async () => {
 });
 
 for (const authorities of [[], ['agent']])
-  test(`both certificates work until --finish (CAs: ${authorities[0] ?? 'all'})`, async () => {
+  test(`during a CA rotation, the old and the new monitoring certificate both work until --finish (CAs: ${authorities[0] ?? 'all'})`, async () => {
     expectExit(
       await cluster.coordinator(['certs', 'rotate-ca', ...authorities, '--yes']),
       0,

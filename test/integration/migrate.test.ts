@@ -68,7 +68,7 @@ else
       await fetch(`${source.plainURL}/v2/keys/coreos.com/network/config?value=flannel`, { method: 'PUT' });
     }, 600_000);
 
-    test('the target itself and a source with a running writer are refused', async () => {
+    test('is refused if the source is the target cluster itself, or if a client still writes to the source', async () => {
       const before = target.record();
       expectExit(
         await target.coordinator(migrate(...confirmed), { env: await target.etcdctlVariables() }),
@@ -127,7 +127,7 @@ else
       expectExit(await target.coordinator(migrate(...overTls(), ...confirmed)), 6, '--replace');
     });
 
-    test('a write after the snapshot fails the migration, and restore undo rolls it back', async () => {
+    test("fails if the source is written to after its snapshot, and restore undo brings back the target's previous data", async () => {
       const args = migrate(...overTls(), '--replace', ...confirmed);
       await killDuringRestore(args);
       await source.put('/app/late', 'after the snapshot');

@@ -28,7 +28,7 @@ beforeAll(async () => {
   return () => cluster.close();
 });
 
-test('a mistyped directory or option changes nothing, and the advice works', async () => {
+test('monitoring export changes nothing if given a wrong directory or option, and the command it suggests works', async () => {
   const other = join(home, 'prometheus');
   mkdirSync(other);
   writeFileSync(join(other, 'prometheus.yml'), 'mine');
@@ -63,7 +63,7 @@ test('a second export keeps the certificate and the options', async () => {
   expect(await exportFiles()).toMatchObject({ changed: false, changes: [], serial: first.serial });
 });
 
-test('advice names the directory of the export', async () => {
+test('certs check suggests a monitoring export command with the directory of the previous export', async () => {
   const { stdout } = await cluster.must(['certs', 'check', '-o', 'json']);
   expect(stdout).toContain(`"monitoring export ${dir}"`);
 });
@@ -79,7 +79,7 @@ test('an edited file is kept, and the generated version is written next to it', 
   expect((await exportFiles()).changes).toEqual([]);
 });
 
-test('a revoked certificate is replaced, and the key keeps its permissions', async () => {
+test("a repeated export replaces a revoked monitoring certificate and its key, and keeps the key file's permissions", async () => {
   const { serial } = await exportFiles();
   const key = read('monitor-key.pem');
   chmodSync(join(dir, 'monitor-key.pem'), 0o640);
@@ -98,7 +98,7 @@ test('an export to another directory warns that the previous certificate stays v
   await cluster.must(['certs', 'revoke', JSON.parse(stdout).certificate.serial, '--yes']);
 });
 
-test('an unknown key is moved aside', async () => {
+test('an export saves an unrecognized monitor-key.pem under another name before it writes a new key', async () => {
   writeFileSync(join(dir, 'monitor-key.pem'), 'another key');
   expect((await exportFiles()).warnings).toHaveLength(1);
   const saved = readdirSync(dir).filter((name) => name.includes('.saved-'));
@@ -106,7 +106,7 @@ test('an unknown key is moved aside', async () => {
   expect(existsSync(join(dir, 'monitor-key.pem'))).toBe(true);
 });
 
-test('after a member is removed, only the targets change', async () => {
+test('after a member is removed, a repeated export changes only the Prometheus targets file', async () => {
   await cluster.must(['member', 'remove', 'etcd2', '--yes']);
   expect((await exportFiles()).changes).toEqual(['targets.json updated']);
   const groups = JSON.parse(read('targets.json')) as { labels: { node: string } }[];

@@ -137,8 +137,8 @@ async function untilHealthy(admin: EtcdAdmin): Promise<void> {
   );
 }
 
-describe('without maintenance', () => {
-  test('with a host dead, the printed commands restore writes, and the member is defragmented when it returns', async () => {
+describe('a NOSPACE alarm without automatic maintenance', () => {
+  test('with a host dead, the commands that status suggests restore writes, and that member can be defragmented when it returns', async () => {
     const dead = cluster.nodes[2]!;
     await fillMember(admins[2]!);
     await killHost(dead);
@@ -162,7 +162,7 @@ describe('without maintenance', () => {
     await expectRecovered(admins);
   });
 
-  test('with an agent stopped, the printed commands restore writes', async () => {
+  test('with an agent stopped, the commands that status suggests restore writes', async () => {
     await cluster.nodes[1]!.terminateAgent();
     await fill();
     await followStatus();
@@ -171,7 +171,7 @@ describe('without maintenance', () => {
   });
 });
 
-describe('with emergencyRetention: auto and one large key', () => {
+describe('a NOSPACE alarm caused by overwriting one large key, with automatic compaction (emergencyRetention: auto)', () => {
   beforeAll(async () => {
     writeTopology('maintenance: { emergencyRetention: auto }\n');
     await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
@@ -209,7 +209,7 @@ describe('with emergencyRetention: auto and one large key', () => {
     await expectRecovered(admins);
   });
 
-  test('with a host dead, the agents restore writes, and again when the member returns with a full file', async () => {
+  test('with a host dead, the agents restore writes, and do so again when its member returns with a database over the quota', async () => {
     const dead = cluster.nodes[2]!;
     await killHost(dead);
     await fill();
@@ -219,7 +219,7 @@ describe('with emergencyRetention: auto and one large key', () => {
     await expectRecovered(admins);
   });
 
-  test('history of fewer than 1000 revisions that fills the quota is discarded', async () => {
+  test('the agents compact away all history if fewer than 1000 revisions fill the quota', async () => {
     const value = large.repeat(2);
     for (let count = 0; count < 24; count++)
       await waitFor(`write ${count}`, async () => (await put('/large', value)) === 'written', waitMs, 200);

@@ -25,7 +25,7 @@ function withAgentsOf(commit: string, tests: () => void): void {
     test.skip(`agents of ${commit} (not run here: the git history lacks that commit)`);
     return;
   }
-  describe(`agents of ${commit}`, () => {
+  describe(`a cluster in which two of three agents run the older release ${commit}`, () => {
     beforeAll(async () => {
       release = await releasedPrograms(commit);
       cluster = await testCluster({ version: '3.5.30', healing: '{ watch: 1s, hold: 1s }' });
@@ -47,7 +47,7 @@ withAgentsOf('15b0a96f', () => {
       stdin: large,
     });
 
-  test('`emergencyRetention: auto` is refused before anything changes', async () => {
+  test('with older agents, the setting emergencyRetention: auto is refused before anything changes', async () => {
     const before = [cluster.record(), storedTopology()];
     const outcome = await apply((text) => `${text}maintenance: { emergencyRetention: auto }\n`);
     expectExit(outcome, 6, 'requires a newer etcd-agent on etcd0, etcd1');
@@ -74,7 +74,7 @@ withAgentsOf('15b0a96f', () => {
     await waitFor('a write', async () => (await put('/live/0')).code === 0, 180_000, 1_000);
   });
 
-  test('the older coordinator still reads the state and the current agent', expectOlderCoordinatorReads);
+  test("the older release's coordinator can still read the state directory and query the current agent", expectOlderCoordinatorReads);
 });
 
 withAgentsOf('9bfa68d', () => {
@@ -85,14 +85,14 @@ withAgentsOf('9bfa68d', () => {
     expect((await cluster.must(['status'])).stdout).toMatch(/^etcd0 +\S+ +0\.1\.0 +yes/m);
   });
 
-  test('a settings change proceeds, with a warning that it is not rehearsed', async () => {
+  test('a settings change proceeds, with a warning that older agents cannot test the settings in advance', async () => {
     const pids = cluster.etcdPids();
     expectExit(await apply(withSetting), 0, /not tested in advance/);
     for (const node of cluster.nodes) expect(node.confValue('ETCD_SNAPSHOT_COUNT')).toBe('5000');
     expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
   });
 
-  test('cipher suites are refused before anything changes', async () => {
+  test('setting cipher suites is refused before anything changes, because it requires newer agents', async () => {
     const before = [cluster.record(), storedTopology()];
     const withSuites = (text: string) =>
       text.replace('etcd: {', 'etcd: { options: { cipher-suites: TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256 },');
@@ -100,7 +100,7 @@ withAgentsOf('9bfa68d', () => {
     expect([cluster.record(), storedTopology()]).toEqual(before);
   });
 
-  test('monitoring export is refused before it creates its directory', async () => {
+  test('with older agents, monitoring export is refused before it creates its directory', async () => {
     const dir = join(cluster.stateDir, '..', 'monitoring');
     expectExit(await cluster.coordinator(['monitoring', 'export', dir]), 6, 'etcd0, etcd1');
     expect(existsSync(dir)).toBe(false);
@@ -149,11 +149,11 @@ withAgentsOf('9bfa68d', () => {
     for (const node of cluster.nodes) expectExit(await cluster.etcdctl(['get', 'key'], [node]), 0);
   });
 
-  test('the older coordinator still reads the state and the current agent', expectOlderCoordinatorReads);
+  test("the older release's coordinator can still read the state directory and query the current agent", expectOlderCoordinatorReads);
 });
 
 withAgentsOf('27d9949', () => {
-  test('a port change and an upgrade are refused before anything changes', async () => {
+  test('with older agents, a port change and an etcd upgrade are refused before anything changes', async () => {
     const snapshot = () => [cluster.record(), cluster.etcdPids(), storedTopology()];
     const before = snapshot();
     const { edit } = await otherPorts(cluster.nodes);

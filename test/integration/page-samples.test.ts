@@ -50,7 +50,7 @@ function overflowing(page: Page, selector: string, side: 'Width' | 'Height'): Pr
     .map((each) => each.closest('[id]')?.id ?? each.tagName)`);
 }
 
-describe.runIf(unavailable === undefined)('the page with samples', () => {
+describe.runIf(unavailable === undefined)('the web status page with sample cluster states', () => {
   beforeAll(async () => {
     browser = await launchBrowser();
     return () => browser.close();
@@ -71,7 +71,7 @@ describe.runIf(unavailable === undefined)('the page with samples', () => {
     }
   });
 
-  test('the drawing has every member, the leader, learners, one-way breaks and partitions', async () => {
+  test('the cluster diagram shows every member, the leader, learners, one-way link failures and partitions', async () => {
     const { page, show } = await open();
     const counts = (...selectors: string[]) =>
       Promise.all(selectors.map((each) => page.locator(`.drawing ${each}`).count()));
@@ -121,7 +121,7 @@ describe.runIf(unavailable === undefined)('the page with samples', () => {
     expect(await animations()).toBe(0);
   });
 
-  test('a server that stays connected but stops sending makes the data stale, until it sends again', async () => {
+  test('marks its data as stale while the server stays connected but sends no updates', async () => {
     const { page, show } = await open();
     await show('healthy', 1_500);
     await page.locator('#health.unknown', { hasText: 'Last known: Healthy' }).waitFor();

@@ -36,7 +36,7 @@ async function showsHealthy(): Promise<void> {
   await shows('.drawing:not(:has(.side, .edge:not(.up), .node:not(.good))):has(.node.leader)');
 }
 
-describe.runIf(unavailable === undefined)('the page with a real cluster', () => {
+describe.runIf(unavailable === undefined)('the web status page with a real cluster', () => {
   beforeAll(async () => {
     partitions = await Partitions.start();
     world = partitions.world;
@@ -62,7 +62,7 @@ describe.runIf(unavailable === undefined)('the page with a real cluster', () => 
     await shows('#timeline .entry', 'bootstrap');
   });
 
-  test('shows markup from the cluster as text', async () => {
+  test('shows HTML in cluster data as plain text', async () => {
     // The pause also keeps the wipe in the next test visible for as long as that test needs.
     const paused = await world.cluster.coordinator(['heal', 'pause', '--for', '1h', '--reason', markup]);
     expect(paused.code, describeOutcome(paused)).toBe(0);
@@ -71,7 +71,7 @@ describe.runIf(unavailable === undefined)('the page with a real cluster', () => 
     expect(await page.locator('main img, main script, #injected').count()).toBe(0);
   });
 
-  test('follows a wipe and its repair, which a copied command allows', async () => {
+  test('shows a wiped member as degraded, then shows its repair once the heal resume command copied from the page is run', async () => {
     const [node] = (await world.followers()) as [TestNode];
     const oldId = await world.memberId(node);
     await wipe(node, 'killed');

@@ -6,7 +6,7 @@ import { pairs } from '../worlds/pairs/tables.js';
 
 // The command runs a DNS outage in a private mount namespace, which a Vitest worker cannot enter.
 test.for(rotatingSample(pairs, rotations).map((pair) => [pair.name, pair] as const))(
-  'the agents or the printed commands recover the cluster from %s',
+  'the agents, or the commands that the CLI suggests, recover the cluster from two simultaneous faults: %s',
   async ([name, { condition }], { skip }) => {
     skip(['full-disk', 'dns-outage'].includes(condition) && process.getuid?.() !== 0, 'requires root');
     const outcome = await runProgram(process.execPath, [`${root}/test/dist/worlds/pairs/main.js`, name], {

@@ -113,7 +113,7 @@ describe(`etcd ${version}, ${ports} ports`, () => {
     ]);
   });
 
-  test('an interrupted switch of the peer URLs is rolled back with the previous file', async () => {
+  test('an interrupted switch of the peer URLs to https is rolled back by applying the previous topology file', async () => {
     await world.roundWithoutOutage(async () => {
       await interruptApply(advertising);
       expect((await subject.listed('peerURLs'))?.join()).toContain('https:');
@@ -121,7 +121,7 @@ describe(`etcd ${version}, ${ports} ports`, () => {
     });
   });
 
-  test('peers switch to https, also if the command is killed, and then https is advertised', async () => {
+  test('apply switches the peer URLs to https even if it is killed and rerun, and the members then advertise https client URLs', async () => {
     await world.roundWithoutOutage(async () => {
       expectExit(await subject.apply(advertising, '--yes'), 0);
       expect(await subject.listed('clientURLs')).toEqual(subject.endpoints.toSorted());
@@ -133,7 +133,7 @@ describe(`etcd ${version}, ${ports} ports`, () => {
     expect(await subject.hardening()).toEqual(['etcd.plaintext']);
   });
 
-  test('the http port is closed only after its users have left, and no write is lost', async () => {
+  test('apply refuses to close the http port while clients are connected to it, then closes it without losing a write', async () => {
     await writer.waitForWrites();
     // On a shared port, this test's own https connections are counted too, and their number varies.
     const users = new RegExp(

@@ -70,7 +70,7 @@ describe('playground', () => {
     expectExit(await coordinator('--state', join(dir, 'coordinator'), 'health'), 0);
   });
 
-  test('a dry run of apply --converge refuses an etcd file that the agents would not use', async () => {
+  test('a dry run of apply --converge refuses to install an etcd binary from a file, because the agents have a fixed etcdBinary', async () => {
     const sha256 = createHash('sha256').update(readFileSync(etcd)).digest('hex');
     const file = join(dir, 'other-etcd.yaml');
     const install = `install: { from: file, file: ${etcd}, sha256: ${sha256} }, `;
@@ -292,7 +292,7 @@ describe('playground break', () => {
     if (inTime) expect(pidOf('etcd0')).toBe(before);
   });
 
-  test('Ctrl-C stops watching, and the repair continues', async () => {
+  test('Ctrl-C stops the progress output of --wipe, and the repair continues', async () => {
     const running = startProgram(
       programs.coordinator,
       ['playground', 'break', 'follower', '--wipe', '--dir', dir],

@@ -46,7 +46,7 @@ else {
     for (const scenario of scenarios) test(scenario.name, () => evaluate(scenario));
   });
 
-  test('a healthy cluster in the same Prometheus neither hides nor repeats an alert', async () => {
+  test('a second, healthy cluster in the same Prometheus neither hides nor duplicates the alerts of a failing cluster', async () => {
     for (const scenario of rotatingSample(
       outages.filter(({ minutes }) => minutes <= 15),
       3,

@@ -61,7 +61,7 @@ describe('bootstrap', () => {
   });
 
   test.each(['3.3.25', '3.4.23', '3.5.37', '3.7.5'] as const)(
-    'rehearses valid settings on etcd %s',
+    'tests valid settings on a temporary instance of etcd %s, and leaves nothing behind',
     async (version) => {
       await useBinary(etcdBinaries(version).etcd);
       expectExit(
@@ -76,7 +76,7 @@ describe('bootstrap', () => {
   );
 
   test.each(['coordinator', 'agent'])(
-    'leaves nothing behind if the %s is killed during a rehearsal',
+    'leaves nothing behind if the %s is killed while settings are tested on a temporary etcd',
     async (victim) => {
       const hanging = join(node.dir, 'hanging-etcd');
       writeFileSync(hanging, `#!/bin/sh\n[ $# = 0 ] && exec sleep 600\nexec ${node.etcd} "$@"\n`, {
@@ -103,7 +103,7 @@ describe('apply on a running member', () => {
     expectExit(await cluster.bootstrap(), 0);
   });
 
-  test('accepts the ports that the member already uses, and the rehearsal does not disturb it', async () => {
+  test('accepts the ports that the member already uses, and tests the settings on a temporary etcd without disturbing the member', async () => {
     const before = [node.etcdPid(), node.read('etc', 'etcd.conf')];
     expectExit(
       await apply(`snapshotCount: 5000, ${metrics}`, '--dry-run'),
@@ -129,7 +129,7 @@ describe('apply on a running member', () => {
     ['options: { ETCD_MAX_LEARNERS: 0 }', 'learner'],
     ['options: { ETCD_FEATURE_GATES: AllAlpha=true }', 'InitialCorruptCheck'],
     ['quotaBackendBytes: 1000000', 'minimum quota'],
-  ])('refuses %s', async (settings, reason) => {
+  ])('refuses the unusable setting %s with the reason, and changes nothing', async (settings, reason) => {
     expectExit(await apply(settings), 6, reason, 'nothing was changed');
   });
 });

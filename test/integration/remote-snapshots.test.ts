@@ -118,7 +118,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
     };
   });
 
-  test('s3:latest skips an upload without a description, which cannot be used by name either', async () => {
+  test('an uploaded snapshot without its metadata object is skipped by s3:latest, and is refused if selected by name', async () => {
     const name = await uploadNewer();
     await bucket.delete(keysOf(name).description);
     expect(documentOf(await verify('s3:latest'))).toMatchObject({ path: `s3:${good}`, ofThisCluster: true });
@@ -137,7 +137,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
   };
 
   test.each(Object.keys(damages))(
-    '%s is rejected, and the error names the previous snapshot',
+    'restore s3:latest rejects %s in the newest upload, and the error names the previous snapshot',
     async (damage) => {
       await damages[damage]!(keysOf(await uploadNewer()));
       const outcome = await cluster.coordinator(['restore', 's3:latest', ...withKey(), '--dry-run']);
@@ -146,7 +146,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
     },
   );
 
-  test('a snapshot of another cluster is used only by name', async () => {
+  test('a snapshot that another cluster uploaded is refused as s3:latest, but accepted with a warning if selected by name', async () => {
     const name = await uploadNewer({ incarnationId: 'another' });
     expectExit(await verify('s3:latest'), 6, `verify s3:${good}`, `verify s3:${name}`);
     expectExit(await verify(`s3:${name}`), 0, 'warning:');
@@ -157,7 +157,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
     expectExit(await verify('s3:latest'), 6, `verify s3:${good}`);
   });
 
-  test('a missing or wrong key and unsuitable credentials are reported without secrets', async () => {
+  test('a missing or wrong decryption key and unsuitable S3 credentials are reported without printing secrets', async () => {
     const [missing, wrongKey, writeOnly, wrong] = await Promise.all([
       cluster.coordinator(['snapshot', 'verify', 's3:latest']),
       verify('s3:latest', '--recovery-file', path('other.txt')),
@@ -171,7 +171,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
     expect(wrongKey.stderr + wrong.stderr).not.toMatch(/AGE-SECRET-KEY-1\w|mistyped-secret/);
   });
 
-  test('list shows the agents even if the bucket denies access, and verify latest suggests s3:latest', async () => {
+  test("if the bucket denies access, snapshot list still shows the agents' snapshots; verifying a missing local one suggests s3:latest", async () => {
     const outcome = await cluster.coordinator([
       'snapshot',
       'list',
@@ -184,7 +184,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
     expectExit(await verify('latest'), 1, 'snapshot verify s3:latest');
   });
 
-  test('list shows the agents even if the bucket hangs, and verify times out', async () => {
+  test("if the bucket hangs, snapshot list still shows the agents' snapshots, and snapshot verify times out", async () => {
     front.fault = 'hang';
     onTestFinished(() => {
       front.fault = 'none';
@@ -253,7 +253,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
     await waitFor('the restored key', async () => (await get()).stdout === 'good\n', 60_000);
   });
 
-  test('data restore reads its keys from the bucket', async () => {
+  test('data restore --from s3:latest restores a deleted key from the snapshot in the bucket', async () => {
     expectExit(await cluster.etcdctl(['del', '/app/key']), 0);
     const args = ['data', 'restore', '/app/', '--from', 's3:latest', ...withKey(), '--yes', '-o', 'json'];
     expect(documentOf(await cluster.coordinator(args))).toMatchObject({
@@ -263,7 +263,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
     expect(await storedValue()).toBe('good');
   });
 
-  test('a killed restore leaves no plaintext, and its rerun does not switch to a newer snapshot', async () => {
+  test('a killed restore from S3 leaves no decrypted snapshot on disk, and its rerun does not switch to a newer snapshot', async () => {
     expectExit(await cluster.etcdctl(['put', '/app/key', 'overwritten']), 0);
     const restore = (name: string) => ['restore', name, ...withKey(), '--yes', '--confirm', cluster.name];
     const running = cluster.startCoordinator(restore('s3:latest'));

@@ -34,7 +34,7 @@ test('restore --without skips an unreachable node and bumps the revision for Kub
   expect(skippedNode.etcdPid(), 'etcd has not been fenced yet').toBeDefined();
 });
 
-test('the skipped node is fenced when its agent sees its peers, and stays fenced after a restart', async () => {
+test('a node skipped by the restore stops its etcd once its agent reaches its peers, and keeps it stopped after an agent restart', async () => {
   let mark = newestEvent(skippedNode);
   skippedNode.resumeAgent();
   await world.healing.withEventsOnFailure(

@@ -8,7 +8,7 @@ import { HealingWorld } from '../worlds/loopback/healing-world.js';
 const [older, newer] = ['3.4.23', '3.5.30'] as const;
 const confirmed = ['--yes', '--confirm', 'test'];
 
-test('a restore returns to the older etcd that the topology names, and its undo to the newer one', async ({
+test('restoring a pre-upgrade snapshot returns to the older etcd version in the topology, and restore undo returns to the newer one', async ({
   onTestFinished,
 }) => {
   const topologies = new Map<EtcdVersion, string>();

@@ -74,7 +74,7 @@ function removal(of: TestCluster, { name }: TestNode): string[] {
   return ['apply', '-f', of.topologyFile, '--remove', name];
 }
 
-test('an outdated state does not undo a revocation', async () => {
+test('commands run from an outdated copy of the state directory do not undo a certificate revocation', async () => {
   const all = [
     await application(cluster, 'first'),
     await application(cluster, 'app'),
@@ -125,7 +125,7 @@ test('a removed node loses access with every certificate it had, and can join ag
   expect(await accepting([...previous, ...ofNode(node)])).toEqual([0, 0, 0, 0, 0, 0, 3, 3, 3]);
 });
 
-test('the operator gets a new key, also in a copy of the state whose key was revoked', async () => {
+test("certs revoke --operator replaces the operator's key, even if run from a copy of the state whose key is already revoked", async () => {
   const operator = (state = cluster.stateDir) => credentials(join(state, 'admin'), 'etcd-client');
   const previous = [operator(path('copy')), operator()];
   const before = fingerprint(cluster.stateDir);
@@ -147,7 +147,7 @@ test('the operator gets a new key, also in a copy of the state whose key was rev
 });
 
 test.runIf(hasRelease('9bfa68d'))(
-  'agents of the previous release keep their revocations',
+  'with agents of the previous release, importing an outdated state export does not undo a certificate revocation',
   async (context) => {
     const older = await clusterOf(context, options);
     const { agent } = await releasedPrograms('9bfa68d');

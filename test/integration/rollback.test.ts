@@ -86,7 +86,7 @@ describe('three members', () => {
     await apply(0, original, '--dry-run', '--exit-code');
   });
 
-  test('with the coordinator killed, the agent reverts a peer URL and the member list', async () => {
+  test('if etcd fails on a new peer URL after the coordinator is killed, the agent reverts the URL and the member list itself', async () => {
     const node = world.nodes[0]!;
     const [port] = await freePorts(1);
     const reached = join(node.dir, 'reached');
@@ -106,7 +106,7 @@ describe('three members', () => {
     await world.cluster.must(['status']);
   });
 
-  test('after --no-restart, members that crash onto the setting fall back without a quorum', async () => {
+  test('members that restart into a bad setting staged with --no-restart revert to their previous settings, even without quorum', async () => {
     sabotage('SNAPSHOT_COUNT=7777');
     await apply(0, withSettings('snapshotCount: 7777'), '--no-restart');
     await world.round(async () => {
@@ -116,7 +116,7 @@ describe('three members', () => {
     await apply(0, original);
   });
 
-  test('the previous file repairs a cluster that has no leader', async () => {
+  test('applying the previous topology file repairs a cluster that lost its quorum because of a bad setting', async () => {
     await apply(0, withSettings('snapshotCount: 6666'));
     expect(world.nodes.map(trialOf)).toEqual([{}, {}, {}]);
     sabotage('SNAPSHOT_COUNT=6666');
@@ -153,7 +153,7 @@ describe('three members', () => {
     await etcdctl(cluster, first, ['alarm', 'disarm']);
   });
 
-  test('a restore survives a bad setting that is rolled back on one member and pending on the others', async () => {
+  test('a snapshot restore succeeds while a bad setting is rolled back on one member and awaits a restart on the others', async () => {
     const { cluster } = world;
     sabotage('SNAPSHOT_COUNT=7777');
     await apply(0, withSettings('snapshotCount: 7777'), '--no-restart');
@@ -164,7 +164,7 @@ describe('three members', () => {
     await apply(0, original);
   });
 
-  test('a canary that crashes during the soak stops the rollout', async () => {
+  test('a rolling restart stops if the canary member crashes during the --soak period', async () => {
     const running = world.cluster.startCoordinator([
       'restart',
       '--yes',
@@ -181,7 +181,7 @@ describe('three members', () => {
     });
   });
 
-  test('an edit with one bad part removes no member, and a good one shrinks three to one', async () => {
+  test('apply --remove removes no member if another option or setting is invalid, and otherwise shrinks three members to one', async () => {
     const [first, second, third] = world.nodes as [TestNode, TestNode, TestNode];
     const remove = ['--remove', second.name, '--remove', third.name];
     await apply(2, without(original, second, third), ...remove, '--canary', 'etdc0');
@@ -200,7 +200,7 @@ describe('three members', () => {
     await world.cluster.must(['status']);
   });
 
-  test('the only member is rolled back when it runs but serves no write', async () => {
+  test('a new setting is rolled back on a one-member cluster if etcd starts with it but cannot serve writes', async () => {
     sabotage('SNAPSHOT_COUNT=8888', 'ETCD_MAX_REQUEST_BYTES=32');
     const { stderr } = await apply(3, withSettings('snapshotCount: 8888'));
     expect(stderr).toContain('has not served a write');
@@ -211,7 +211,7 @@ describe('three members', () => {
 describe('five members', () => {
   useCluster(5);
 
-  test('two that have lost their addresses move together and keep their member IDs', async () => {
+  test('two members that are down after losing their addresses move to new ones in one apply and keep their member IDs', async () => {
     const lost = world.nodes.slice(3);
     const ids = async () => (await world.list())!.map(({ id }) => id).sort();
     const before = await ids();

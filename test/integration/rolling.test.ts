@@ -73,7 +73,7 @@ describe('a running three-member cluster', () => {
     expect(await pending()).toEqual([]);
   });
 
-  test('the stream client reports the expired leases and missed events behind a stalled member', async () => {
+  test('the test client for leases and watches detects expired leases and missed events when its member hangs', async () => {
     const { cluster } = world;
     const [stalled, other] = (await world.followers()) as [TestNode, TestNode];
     const writer = await Writer.start(cluster, 'stalled/');
@@ -102,7 +102,7 @@ describe('a running three-member cluster', () => {
     await world.waitUntilHealthy(60_000);
   });
 
-  test('reports planned restarts and rejects invalid etcd options before changing anything', async () => {
+  test('an apply dry run lists the planned restarts, and apply rejects invalid etcd options before changing anything', async () => {
     const file = edited('maxRequestBytes: 2000000');
     const planned = await world.cluster.coordinator(['apply', '-f', file, '--dry-run', '--exit-code']);
     expect(planned.code, describeOutcome(planned)).toBe(8);

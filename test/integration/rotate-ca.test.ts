@@ -97,7 +97,7 @@ test('after --finish, members reject a client that still has a certificate from 
   expectExit(await cluster.coordinator(['status']), 0);
 });
 
-test('--stolen resumes after being killed at each step, and members stop trusting the old CAs', async () => {
+test('rotate-ca --stolen resumes after being killed at each step, and members stop trusting the old CAs', async () => {
   const { cluster } = world;
   const oldClient = join(cluster.dir, 'former');
   await cluster.must(['certs', 'client', 'former', '--out', oldClient]);

@@ -119,7 +119,7 @@ describe.skipIf(s3Missing)('the S3 client', () => {
     expect(plain.equals(data)).toBe(true);
   });
 
-  test('a truncated, altered or replaced object and a wrong key leave no file', async () => {
+  test('a download leaves no file if the object is truncated, altered or replaced, or if the decryption key is wrong', async () => {
     const { bucket, destination } = await setUp();
     const { name } = await uploadSnapshot(bucket, snapshotOf(200_000));
     const keys = snapshotKeys(destination, 'test', name);
@@ -145,7 +145,7 @@ describe.skipIf(s3Missing)('the S3 client', () => {
     await expectFailure('damagedObject');
   });
 
-  test('a full bucket, a damaged local file and a cancellation leave neither objects nor parts', async () => {
+  test('an upload that fails on a full bucket, a damaged local file or a cancellation leaves no objects or multipart parts', async () => {
     const { front, bucket, destination } = await setUp();
     const snapshot = snapshotOf(2 * multipartBytes);
     const isSecondPart = (url = '') => url.includes('partNumber=2');
@@ -188,7 +188,7 @@ describe.skipIf(s3Missing)('the S3 client', () => {
     expect((await bucket.list('a/')).map((object) => object.key).sort()).toEqual(keys.sort());
   });
 
-  test('restricted credentials can upload, and the probe reports what they cannot do', async () => {
+  test('write-only credentials can upload, and the permission probe reports missing read, list and delete access', async () => {
     const destination = await s3.createBucket();
     const bucketOf = (name: keyof S3Server['credentials']) => new Bucket(destination, s3.credentials[name]);
     const probe = (name: keyof S3Server['credentials']) => probeBucket(bucketOf(name), 'test', name);

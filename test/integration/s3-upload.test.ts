@@ -99,7 +99,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
     return () => Promise.all([cluster.close(), front.stop(), s3.stop()]);
   }, 180_000);
 
-  test('bootstrap refuses wrong credentials before it starts a member, and delivers correct ones', async () => {
+  test('bootstrap refuses wrong S3 credentials before it starts a member, and sends correct ones to the agent', async () => {
     useCredentials({ ...s3.credentials.full, secretAccessKey: `${s3.credentials.full.secretAccessKey}x` });
     await run(['bootstrap', '--yes'], 6);
     expect(cluster.record()).toBeUndefined();
@@ -143,7 +143,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
     expect(await bucket.list(`${base}notes.txt`)).toHaveLength(1);
   });
 
-  test('an upload that hangs does not block the agent, is incomplete, and finishes after a restart', async () => {
+  test('a hung upload does not block stopping the agent, does not count as complete, and is retried after the agent restarts', async () => {
     const before = await complete();
     let isHanging = false;
     front.fault = ({ method, url }) => {
@@ -171,7 +171,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
     expect((await complete()).slice(1)).toEqual([before[0], before[2]]);
   });
 
-  test('a full bucket is reported, degrades status after two periods, and is retried', async () => {
+  test('an upload to a full bucket is reported and retried, and status is degraded once it has failed for two snapshot intervals', async () => {
     const before = await complete();
     front.fault = 'full';
     await run(['snapshot', 'upload'], 1);
@@ -215,7 +215,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
     expect(node.etcdPid()).toBe(pid);
   });
 
-  test('another cluster with the same name and prefix is refused', async (context) => {
+  test('bootstrap refuses a bucket prefix that another cluster with the same name already uses', async (context) => {
     useCredentials(s3.credentials.full);
     const twin = await clusterOf(context, { nodes: 1 });
     twin.writeTopology(topologyOf(twin));
@@ -236,7 +236,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
     expect((await apply(0, '--converge')).document).toMatchObject({ changed: false });
   });
 
-  test('a cluster that uses a proxy gives added and reinstalled nodes the credentials, and heals while the bucket hangs', async (context) => {
+  test('with an S3 proxy, added and reinstalled nodes receive the credentials, and repairs proceed while the bucket hangs', async (context) => {
     const proxy = await startProxy({ auth: 'user:proxy-password' });
     context.onTestFinished(() => proxy.stop());
     const three = await clusterOf(context, { name: 'three' });
@@ -287,7 +287,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
     front.fault = 'none';
   });
 
-  test("the secret appears only in the agent's key directory, and is deleted with the destination", async () => {
+  test("the S3 secret key is stored only in the agent's key directory, and is deleted when S3 is removed from the topology", async () => {
     const secrets = Object.values(s3.credentials).map(({ secretAccessKey }) => secretAccessKey);
     await run(['support-bundle', file('bundle.tar.gz')]);
     printed += execFileSync('tar', ['-xzOf', file('bundle.tar.gz')], {
@@ -307,7 +307,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
     expect(filesWithSecret()).toEqual([file('credentials')]);
   });
 
-  test('state refresh recovers a destination that another copy of the state has added', async () => {
+  test('state refresh picks up an S3 destination that was added from another copy of the state directory', async () => {
     const stateDir = file('stale');
     execFileSync('cp', ['-a', cluster.stateDir, stateDir]);
     cluster.writeTopology(topologyOf(cluster));

@@ -34,11 +34,11 @@ test('at least twenty scenarios run against real etcd', () => {
   expect(runnable.length).toBeGreaterThanOrEqual(20);
 });
 
-test.each(runnable)('$name', (scenario) => runScenario(world, scenario));
+test.each(runnable)('a real etcd cluster reaches the expected outcome of the fault scenario $name', (scenario) => runScenario(world, scenario));
 
 // The remaining tests dismantle the cluster. In etcd 3.5.1 to 3.5.19, the database permanently lists a repaired member
 // as a learner.
-test('recover advises starting two intact repaired members instead of offering a lossy recovery', async () => {
+test('if two previously repaired members are down with intact data, recover advises starting them instead of a lossy recovery', async () => {
   const [lost, ...intact] = world.nodes;
   for (const node of intact) await world.round(() => wipe(node, 'killed'), { repaired: [node] });
   if (version === '3.5.16') await world.waitForExplanation(intact[0]!, 'install etcd 3.5.32 or a later');
@@ -59,7 +59,7 @@ test('recover advises starting two intact repaired members instead of offering a
 }, 180_000);
 
 test.runIf(version === '3.5.16')(
-  "the restarted members recover, and a rolling upgrade corrects each database's voter list for 3.6",
+  'after repairs on etcd 3.5.16, a rolling patch upgrade corrects the voter list stored in each database, as 3.6 requires',
   async () => {
     const start = async (node: TestNode, etcdBinary: string) => {
       await powerOff(node);

@@ -78,7 +78,7 @@ beforeAll(async () => {
   return () => cluster.close();
 });
 
-test('without a snapshot or a directory, fetch fails and creates nothing', async () => {
+test('snapshot fetch fails and creates nothing if no snapshot exists or the target directory is missing', async () => {
   expectExit(await cluster.coordinator(['snapshot', 'fetch', '--to', target]), 1);
   expectExit(await cluster.coordinator(['snapshot', 'fetch', '--to', join(target, 'unmounted')]), 2);
   expect(readdirSync(target)).toEqual([]);
@@ -93,7 +93,7 @@ test('status is degraded if no snapshot has succeeded after the grace period', a
   expect(outcome.stderr).toMatch(/next: .* snapshot list/);
 });
 
-test('status gives the reason, and a topology change does not hide the failure', async () => {
+test('status reports why scheduled snapshots fail, and stays degraded even if the topology file was just modified', async () => {
   schedule('10s', '900000GiB');
   await cluster.must(['apply', '-f', cluster.topologyFile]);
   await waitFor(
@@ -111,7 +111,7 @@ test('status gives the reason, and a topology change does not hide the failure',
   });
 });
 
-test('status recovers when a snapshot succeeds', async () => {
+test('status changes from degraded to healthy once a scheduled snapshot succeeds after earlier failures', async () => {
   schedule('1h', '0');
   await cluster.must(['apply', '-f', cluster.topologyFile]);
   stored = await waitFor(
@@ -127,7 +127,7 @@ test('status recovers when a snapshot succeeds', async () => {
   await waitFor('a healthy status', async () => (await cluster.coordinator(['status'])).code === 0, 60_000);
 });
 
-test('fetch copies the newest snapshot once, without the state lock, and prunes only its own files', async () => {
+test('snapshot fetch copies the newest snapshot only once, works while the state is locked, and prunes only files it fetched', async () => {
   const lock = await acquireLock(join(cluster.stateDir, 'lock'), 'another command');
   const first = await fetch(0).finally(() => lock.release());
   expect(first).toMatchObject({ copied: true, name: stored.name, sha256: stored.sha256, overdue: false });
@@ -154,7 +154,7 @@ test('concurrent fetches into one directory all succeed', async () => {
   expect(readdirSync(target).sort()).toEqual(before.sort());
 });
 
-test('data restore reads the latest snapshot, and suggests a command that names it', async () => {
+test('a dry run of data restore --from latest prints a command with the exact snapshot name, which restores the deleted key', async () => {
   expectExit(await cluster.etcdctl(['del', 'key']), 0);
   const outcome = await cluster.coordinator(['data', 'restore', 'key', '--from', 'latest', '--dry-run']);
   expectExit(outcome, 0);
@@ -173,7 +173,7 @@ test('a damaged local copy is moved aside and replaced', async () => {
   expect(readFileSync(file)).toEqual(readFileSync(join(agentDir, stored.name)));
 });
 
-test('if the newest snapshot on the agents is damaged, fetch uses an older one and restore does not', async () => {
+test("if the agents' newest snapshot is damaged, snapshot fetch falls back to an older one, but restore latest fails", async () => {
   const name = stored.name.replace(/\d{8}T/, '20990101T');
   copyFileSync(metadataOf(stored.name), metadataOf(name));
   editJson(metadataOf(name), { name, sha256: '0'.repeat(64), at: new Date() });
@@ -185,7 +185,7 @@ test('if the newest snapshot on the agents is damaged, fetch uses an older one a
   rmSync(join(agentDir, name));
 });
 
-test('fetch copies an overdue snapshot but exits with code 3', async () => {
+test('if the newest snapshot is too old for the schedule, snapshot fetch copies it but exits with code 3', async () => {
   rmSync(file);
   // Keep the agent from replacing the snapshot that is about to become old.
   schedule('1h', '900000GiB');
@@ -194,7 +194,7 @@ test('fetch copies an overdue snapshot but exits with code 3', async () => {
   expect(await fetch(3)).toMatchObject({ file, copied: true, overdue: true });
 });
 
-test('a full directory keeps its older copies', async (context) => {
+test('if the target disk is full, snapshot fetch fails and keeps the older copies', async (context) => {
   const disk = mountSmall(join(cluster.dir, 'small'), '1m', (why) => context.skip(why));
   try {
     const older = withOldTime(basename(file));
@@ -237,7 +237,7 @@ test('fetch works while etcd hangs, and restore latest brings the data back', as
   expect(readdirSync(cluster.stateDir).filter((name) => name.startsWith('download-'))).toEqual([]);
 });
 
-test('until a snapshot follows the restore, status is degraded, latest is refused and fetch warns', async () => {
+test('after a restore and until the next snapshot, status is degraded, restore latest is refused and snapshot fetch warns', async () => {
   expect(await json(['status'], 3)).toMatchObject({
     snapshots: { newest: null, overdue: true, noneSinceRestore: true },
   });
@@ -253,7 +253,7 @@ test('until a snapshot follows the restore, status is degraded, latest is refuse
   expect(await fetch(0)).toMatchObject({ copied: true, predatesRestore: false });
 });
 
-test('restore undo rejects the options of restore, and --resume starts no undo', async () => {
+test('restore undo rejects options that apply only to a restore, and with --resume does nothing if no undo was interrupted', async () => {
   const undo = (...more: string[]) =>
     cluster.coordinator(['restore', 'undo', ...more, '--yes', '--confirm', cluster.name]);
   const { bootstrapId } = cluster.record()!;
@@ -266,7 +266,7 @@ test('restore undo rejects the options of restore, and --resume starts no undo',
   expect(cluster.record()!.bootstrapId).toBe(bootstrapId);
 });
 
-test('restore undo does not advise bringing back a host whose agent is only slow', async () => {
+test('if an agent is hung, restore undo advises checking the agent service instead of reporting its host as down', async () => {
   cluster.nodes[0]!.pauseAgent();
   const outcome = await cluster.coordinator(['restore', 'undo', '--dry-run']);
   cluster.nodes[0]!.resumeAgent();

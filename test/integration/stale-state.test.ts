@@ -35,7 +35,7 @@ beforeAll(async () => {
   expectExit(await cluster.bootstrap(), 0);
 });
 
-test('status reports a killed apply, but not a running one, until its advice is followed', async () => {
+test('status reports a killed apply command, but not a running one, as unfinished until the suggested command is run', async () => {
   const ports = await freePorts(2);
   for (const [at, port] of ports.entries())
     edit(`clientPort: ${cluster.nodes[at]!.ports.client}`, `clientPort: ${port}`);
@@ -54,7 +54,7 @@ test('status reports a killed apply, but not a running one, until its advice is 
   expect((await cluster.must(['status'])).stderr).not.toContain('next:');
 });
 
-test('following the advice also clears it if the command was killed after its last step', async () => {
+test('if apply was killed after its last step, the command that status suggests clears the unfinished change', async () => {
   const log = join(cluster.stateDir, 'audit.jsonl');
   writeFileSync(log, readFileSync(log, 'utf8').replace(/.*"ended".*\n$/, ''));
   expectExit(await pasteNext(await cluster.must(['status'])), 0);
@@ -94,7 +94,7 @@ test('status reports a stale state, and the printed command refreshes ports, set
   await expectCurrent('copy');
 });
 
-test('an import catches up with a restore, and later with an added node whose agent was down', async () => {
+test('importing an old state export picks up a later restore, and a node added since then once its agent is back', async () => {
   await cluster.must(['restore', path('snapshot.db'), '--yes', '--confirm', cluster.name]);
   await cluster.node('etcd2').terminateAgent();
   const imported = await on('imported', 'state', 'import', ...sealed());
@@ -105,7 +105,7 @@ test('an import catches up with a restore, and later with an added node whose ag
   expectExit(await on('imported', 'restart', 'etcd2', '--yes'), 0);
 });
 
-test('if no agent is left at a stored address, refresh finds them through a topology file', async () => {
+test('if no agent answers at its stored address, state refresh -f finds the agents through a topology file', async () => {
   const ports = [...(await freePorts(3))];
   const stored = path('copy/cluster.yaml');
   writeFileSync(

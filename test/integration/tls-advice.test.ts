@@ -115,7 +115,7 @@ test('an expired agent CA is renewed, and the agent is enrolled again', async (c
   await followEnrolment(cluster, node, await pasteNext(await cluster.coordinator(['status'])));
 });
 
-test('a host that missed a rotation, or only its last step, is brought up to date', async (context) => {
+test('a host that was away for a CA rotation, or only for its --finish step, is brought up to date when it returns', async (context) => {
   const cluster = await started(context, 3);
   const [missedFinish, missedAll] = [cluster.node('etcd1'), cluster.node('etcd2')];
   const passphrase = join(cluster.dir, 'passphrase');

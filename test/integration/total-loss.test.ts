@@ -141,7 +141,7 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       expect(await stateBackups()).toHaveLength(1);
     });
 
-    test('a change is backed up; a failed upload does not fail it, and the timer command retries', async () => {
+    test('a state change is backed up to S3; if the upload fails, the command still succeeds, and certs renew --due retries the upload', async () => {
       expectExit(await old.bootstrap(), 0);
       expect(await stateBackups()).toHaveLength(2);
       front.fault = 'full';
@@ -163,7 +163,7 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       expect(await json(old, 'status')).toMatchObject({ stateBackup: { state: 'current', error: null } });
     });
 
-    test('an old backup under a new name is refused, and the advice names the newest intact one', async () => {
+    test('state import s3:latest refuses an old backup copied to a newer name, and suggests the newest intact backup', async () => {
       const real = await stateBackups();
       const planted = stateKey(bucket.destination, 'test', '2099-01-01T00:00:00.000Z');
       await bucket.put(planted, await bucket.get(real[0]!, 1e7));
@@ -174,7 +174,7 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       await bucket.delete(planted);
     });
 
-    test('status names the agents that missed a key rotation, until apply reaches them', async () => {
+    test('after the backup encryption key is rotated, status lists the agents that lack the new key until apply updates them', async () => {
       const unconfigured = async () =>
         ((await json(old, 'status')).uploads as { unconfigured: string[] }).unconfigured;
       expect(await unconfigured()).toEqual([]);
@@ -188,7 +188,7 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       expect(await unconfigured()).toEqual([]);
     });
 
-    test('a snapshot follows a restore and its undo, and until its upload s3:latest is refused', async () => {
+    test('a new snapshot is uploaded after a restore and after its undo, and s3:latest is refused until that upload succeeds', async () => {
       const good = join(safe, 'good.db');
       const verifyLatest = () => old.coordinator(['snapshot', 'verify', 's3:latest', ...keys, '-o', 'json']);
       const latestHas = async (text: string) =>
@@ -310,7 +310,7 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       old = fresh;
     });
 
-    test('after a rotation, new backups need the new recovery file', async () => {
+    test('after the backup encryption key is rotated, new backups can be verified only with the new recovery file', async () => {
       const second = join(safe, 'second');
       await old.must(['backup', 'init', '--rotate', '--recovery-file', second]);
       await old.must(['apply', '-f', old.topologyFile]);

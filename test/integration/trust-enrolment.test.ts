@@ -149,7 +149,7 @@ describe('a join token', () => {
     await expectRefused(/does not match the (token on this host|CA pinned in the token)/);
   });
 
-  it('that has expired is refused by the host, and by the coordinator if it was installed in time', async () => {
+  it('that has expired is refused by etcd-agent enrol, and by the coordinator if it expired after being installed on the host', async () => {
     const text = await tokenFor(node.name, '--ttl', '6s');
     // Stores the token as `etcd-agent enrol` does, but without starting a process, which could outlast the TTL.
     await node.installJoinToken(text);
@@ -182,7 +182,7 @@ describe('a join token', () => {
     expect(existsSync(join(node.stateDir, 'identity.json'))).toBe(false);
   });
 
-  it('first used by a thief is bound to that key, so the real agent is refused and this is audited', async () => {
+  it("that a thief uses first is bound to the thief's key, so the real agent is refused and the audit log records it", async () => {
     const text = await tokenFor(node.name);
     const token = read(text);
     const { request, publicKeySha256 } = await requestOf(node.name);
@@ -281,7 +281,7 @@ describe('a man in the middle', () => {
   });
 
   // The strongest case: the relay has the coordinator's link key and forwards a real coordinator that has the token.
-  it("with the coordinator's certificate fails the proof, which is bound to one TLS connection", async () => {
+  it("with the coordinator's certificate cannot relay the proof of the join token, which is bound to one TLS connection", async () => {
     const frames = await throughRelay(coordinatorTlsIdentity(cluster));
     await expectRefused(/could not prove that it has the join token/);
     expect(frames.some((text) => text.includes('"enrolment.prove"'))).toBe(true);

@@ -225,7 +225,7 @@ describe('a message', () => {
     expect(target.etcdPid()).toBeUndefined();
   });
 
-  it('that starts etcd without a spec is refused', async () => {
+  it('that asks to start etcd before the agent has a member configuration is refused', async () => {
     const link = await dial(coordinatorTlsIdentity(cluster));
     const { error } = await ask(link, 'etcd.start', { bootstrapId: '5f6d3a55-6b6b-4f4e-9c0f-3a6b0b6f2d11' });
     expect(error).toMatchObject({ code: faultCodes.refused });

@@ -44,7 +44,7 @@ describe.runIf(has('3.4.23', '3.5.37'))('from etcd 3.4 to 3.5', () => {
     );
   });
 
-  test('after the canary, auth status is harmless, auth enable is refused and status names the next step', async () => {
+  test('with only one member upgraded, auth status crashes no member, auth enable is refused, and status advises finishing the upgrade', async () => {
     await upgradeOnly(node(0));
     // Commands ask the first follower, which has to be the canary.
     await world.makeLeader(node(2));
@@ -57,7 +57,7 @@ describe.runIf(has('3.4.23', '3.5.37'))('from etcd 3.4 to 3.5', () => {
     expect(world.cluster.etcdPids()).toEqual(pids);
   });
 
-  test('upgrade completes on old members that crash after etcdctl auth status', async () => {
+  test('the upgrade completes even if etcdctl auth status has crashed the members that still run 3.4', async () => {
     await world.round(async () => {
       const env = { ...(await world.cluster.etcdctlVariables()), ETCDCTL_ENDPOINTS: node(0).clientURL };
       await runProgram(etcdBinaries('3.5.37').etcdctl, ['auth', 'status'], { env });
@@ -72,7 +72,7 @@ describe.runIf(has('3.4.23', '3.5.37'))('from etcd 3.4 to 3.5', () => {
 describe.runIf(has('3.5.16', '3.5.37', '3.6.18'))('from etcd 3.5 to 3.6 and back', () => {
   beforeAll(() => start('3.5.16', 'options: { ETCD_EXPERIMENTAL_COMPACT_HASH_CHECK_ENABLED: true },'));
 
-  test('a wrong member list in a database blocks the upgrade before any agent has reported it', async () => {
+  test("a wrong member list stored in a member's database blocks the upgrade, even before a restarted agent has reported it", async () => {
     await applyVersion('3.6.18');
     await world.round(() => wipe(node(2), 'killed'), { repaired: [node(2)] });
     await node(0).terminateAgent();
@@ -80,7 +80,7 @@ describe.runIf(has('3.5.16', '3.5.37', '3.6.18'))('from etcd 3.5 to 3.6 and back
     expectExit(await upgrade('--dry-run'), 6, /etcd0: the member list .* is wrong/, '3.5.32');
   });
 
-  test('installing the advised patch release unblocks the upgrade', async () => {
+  test('upgrading to the advised 3.5 patch release corrects the stored member lists and unblocks the upgrade to 3.6', async () => {
     await applyVersion('3.5.37');
     expectExit(await upgrade('--yes'), 0);
     await applyVersion('3.6.18');
@@ -92,7 +92,7 @@ describe.runIf(has('3.5.16', '3.5.37', '3.6.18'))('from etcd 3.5 to 3.6 and back
     );
   });
 
-  test('a renamed option changes with the binary of each member', async () => {
+  test('an option that 3.6 renames gets its new name in etcd.conf only on members that are already upgraded', async () => {
     await upgradeOnly(node(0));
     expect(await versions()).toEqual(['3.6.18', '3.5.37', '3.5.37']);
     expect(world.nodes.map((each) => each.read('etc', 'etcd.conf')!.includes('EXPERIMENTAL'))).toEqual([
@@ -102,7 +102,7 @@ describe.runIf(has('3.5.16', '3.5.37', '3.6.18'))('from etcd 3.5 to 3.6 and back
     ]);
   });
 
-  test('the last old member rejoins with the new binary after its removal', async () => {
+  test('if the last member on 3.5 is removed mid-upgrade, it rejoins running 3.6', async () => {
     await upgradeOnly(node(1));
     const id = await world.memberId(node(2));
     await world.round(() => changeMembers(world.cluster, node(0), 'remove', id), { repaired: [node(2)] });
@@ -123,7 +123,7 @@ describe.runIf(has('3.5.37', '3.6.18') && hasRelease('9bfa68d'))(
   () => {
     beforeAll(async () => start('3.5.37', '', (await releasedPrograms('9bfa68d')).agent));
 
-    test('the member list is read from a snapshot, and the upgrade proceeds', async () => {
+    test('the upgrade to 3.6 checks the stored member list in a snapshot instead of asking the agent, and proceeds', async () => {
       await applyVersion('3.6.18');
       expectExit(await upgrade('--yes'), 0);
       expect(await versions()).toEqual(['3.6.18']);

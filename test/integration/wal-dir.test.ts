@@ -95,7 +95,7 @@ describe.skipIf(process.getuid?.() !== 0 && process.env.CI === undefined)('walDi
     expect(homeOf(etcd1)).not.toBe(old);
   });
 
-  test('an unmounted or replaced WAL disk blocks the repair until the new disk is accepted', async () => {
+  test("an unmounted or replaced WAL disk blocks the member's repair until the operator runs node accept-disk", async () => {
     const path = diskOf(etcd2);
     const mark = newestEvent(etcd2);
     await round([etcd2], async () => {
@@ -190,7 +190,7 @@ describe.skipIf(process.getuid?.() !== 0 && process.env.CI === undefined)('walDi
     expect(walDirOn(spare)).toBe(join(diskOf(spare), 'a'));
   });
 
-  test('a single member gets a new WAL from --reset, and keeps its data when the WAL moves', async () => {
+  test('a one-member cluster gets a new WAL from bootstrap --reset, and keeps its data when apply moves the WAL', async () => {
     const single = await testCluster({ nodes: 1 });
     const node = single.nodes[0]!;
     const setWalDir = (walDir: string) => {

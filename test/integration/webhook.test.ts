@@ -99,7 +99,7 @@ test('after the bootstrap, every agent can send a test message', async () => {
   expect(proxy.requests).toHaveLength(3);
 });
 
-test('a wipe is repaired while the receiver is dead, and the message survives an agent restart', async () => {
+test('a wiped member is repaired while the webhook receiver hangs, and the notification is delivered after an agent restart', async () => {
   const [node] = nodes();
   receiver.hangs = true;
   await world.round(() => wipe(node, 'killed'), { repaired: [node] });
@@ -137,13 +137,13 @@ test('a wrong URL appears in status and events, and correcting it restarts no et
   expect(world.cluster.etcdPids()).toEqual(pids);
 });
 
-test('a rolling restart sends nothing, even if a member is down for longer than the delay', async () => {
+test('a rolling restart sends no notification, even if a member is down for longer than the webhook delay', async () => {
   await run(['restart', '--yes']);
   expect((await run(['status'])).webhook.firing).toEqual([]);
   expect(receiver.messages).toEqual([]);
 });
 
-test('a lost quorum fires and resolves under one key, even across an agent restart', async () => {
+test('a lost quorum sends firing and resolved notifications with the same deduplication key, even across an agent restart', async () => {
   const [first, second, third] = nodes();
   // Their agents cannot restart the hung members, because they are not running.
   await Promise.all([second.terminateAgent(), third.terminateAgent()]);
@@ -155,7 +155,7 @@ test('a lost quorum fires and resolves under one key, even across an agent resta
   await received('test/quorumLost', 'resolved', first);
 });
 
-test('both peers report a dead host under the same key', async () => {
+test('both surviving agents report a dead host with the same deduplication key', async () => {
   const [first, second, third] = nodes();
   const key = `test/nodeUnreachable/${third.name}`;
   await waitFor(
@@ -171,7 +171,7 @@ test('both peers report a dead host under the same key', async () => {
   await Promise.all([first, second].map((node) => received(key, 'resolved', node)));
 });
 
-test("the secrets are only in the agents' private file, which is deleted with the section", async () => {
+test('webhook secrets are stored only in a private file on each agent, which is deleted when the webhook leaves the topology', async () => {
   await world.waitUntilHealthy(waitMs);
   await run(['support-bundle', file('bundle.tar.gz')]);
   mkdirSync(file('bundle'));

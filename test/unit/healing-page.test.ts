@@ -18,6 +18,6 @@ it('docs/healing.md lists every healing rule in evaluation order', async () => {
   expect(documented.filter((rule) => !waitReasons.includes(rule!))).toEqual(Object.keys(healRules));
 });
 
-it('docs/healing.md lists the wait reasons that are not rules', () => {
+it('docs/healing.md also lists the reasons for which an agent waits that are not healing rules', () => {
   expect(documented).toEqual(expect.arrayContaining(waitReasons));
 });

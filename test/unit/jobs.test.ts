@@ -27,7 +27,7 @@ describe('the test manifest', () => {
     expect(optInTests).toEqual(['test/hosts/arm64.test.ts']);
   });
 
-  it('is not bypassed by a test that an environment variable enables', () => {
+  it('lists every test file that an environment variable enables as opt-in', () => {
     const gate = /\b(runIf|skipIf|skip|if) ?\([^;{]*process\.env\.ETCD_AGENT_TEST_/;
     const gated = testFiles.filter((file) => gate.test(readFileSync(join(root, file), 'utf8')));
     expect(gated.filter((file) => !optInTests.includes(file))).toEqual([]);

@@ -20,7 +20,7 @@ describe('shards', () => {
     );
   });
 
-  it('every combination of shard and rotation is selected by some commit', () => {
+  it('every combination of shard and rotating test sample is selected by some commit hash', () => {
     const commits = Array.from({ length: 1000 }, (_, n) => createHash('sha1').update(`${n}`).digest('hex'));
     const selections = new Set(commits.map((commit) => JSON.stringify(selectionOfCommit(commit))));
     expect(selections.size).toBe(shards * rotations);
@@ -30,16 +30,16 @@ describe('shards', () => {
 describe('the job queue', () => {
   const [host, integration, timed] = [job('hosts'), job('integration'), job('timed')];
 
-  it('starts a shorter job while both lab slots are in use', () => {
+  it('starts an integration test instead of a host test while two host tests are already running', () => {
     expect(nextJob([host, integration], [host])).toBe(host);
     expect(nextJob([host, integration], [host, host])).toBe(integration);
   });
 
-  it('starts no fifth job', () => {
+  it('runs at most four jobs at once', () => {
     expect(nextJob([integration], Array(4).fill(integration))).toBeUndefined();
   });
 
-  it('starts the timed job only after all others have finished', () => {
+  it('starts the timing-sensitive job only after all others have finished', () => {
     expect(nextJob([timed, integration], [])).toBe(integration);
     expect(nextJob([timed], [integration])).toBeUndefined();
     expect(nextJob([timed], [])).toBe(timed);
@@ -49,7 +49,7 @@ describe('the job queue', () => {
 describe('the options of npm run test:all', () => {
   const parse = (line: string) => parseOptions(line.split(' '), () => '0000001dffff');
 
-  it('auto derives the shard and the rotation from the commit', () => {
+  it('the value auto derives --shard and --rotation from the commit hash', () => {
     expect(parse('--shard auto --rotation=auto')).toMatchObject({ shard: 2, rotation: 7 });
   });
 

@@ -213,12 +213,12 @@ it('the folders of the agent and the coordinator have no import cycles', async (
   expect(cycles(folderGraph(planted))).toEqual(['agent/src/a > agent/src/b > agent/src/a']);
 });
 
-it.each(rules.map(({ name }) => name))('the rule applies to at least one file: %s', async (name) => {
+it.each(rules.map(({ name }) => name))('the import rule applies to at least one file: %s', async (name) => {
   const rule = rules.find((each) => each.name === name)!;
   expect((await sourcesOnce()).filter(({ path }) => rule.of(path)).length).toBeGreaterThan(0);
 });
 
-it('detects planted violations, and allows type-only imports in plans', () => {
+it('the import check detects deliberate violations, and allows type-only imports in planning code', () => {
   const planted: [path: string, text: string][] = [
     ['packages/protocol/src/x.ts', `import { a } from '@etcd-agent/pki';`],
     ['packages/protocol/src/x.ts', `import { a } from 'node:fs';`],

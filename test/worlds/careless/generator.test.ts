@@ -5,7 +5,7 @@ import { drawShape, unusualTraitOf } from './certificates/hierarchy.js';
 import { unusualTraits } from './certificates/traits.js';
 import { optionsOf } from './values.js';
 
-test('options that can reach a host or a path are never generated', () => {
+test('the random settings generator never uses etcd options that could contact a host or touch a path', () => {
   const help = [
     "--max-txn-ops '128'",
     "--enable-distributed-tracing 'false'",
@@ -19,7 +19,7 @@ test('options that can reach a host or a path are never generated', () => {
   expect(options.map(({ path }) => path.at(-1))).toEqual(['ETCD_MAX_TXN_OPS']);
 });
 
-test('100 hierarchies cover every unusual trait, and a third of them are ordinary', () => {
+test('100 random CA hierarchies include every kind of unusual CA, and a third of them have nothing unusual', () => {
   const drawn = Array.from({ length: 100 }, (_, at) =>
     unusualTraitOf(drawShape(at + 1, new SimChance(`${at}`))),
   );
@@ -41,6 +41,6 @@ test.each([
   [`next: ${cli} install a --package FILE, then ${cli} bootstrap`, { kind: 'installAgents' }],
   [`next: ${cli} explain a`, undefined],
   [`next: ${cli} restart a --reboot`, undefined],
-])('parses the advice %j', (output, advice) => {
+])('the simulated operator derives its next action from the CLI output %j', (output, advice) => {
   expect(adviceIn(output, ['defrag'])).toEqual(advice);
 });

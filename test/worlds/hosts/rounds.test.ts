@@ -5,7 +5,7 @@ import { drawRounds, roundFaultKinds } from './rounds.js';
 const hosts = ['a', 'b', 'c', 'd', 'e'];
 const seeds = Array.from({ length: 50 }, (_, at) => String(at));
 
-test('the same seed gives the same rounds, and a shorter run is a prefix of a longer one', () => {
+test('the same seed gives the same rounds of faults, and a shorter run is a prefix of a longer one', () => {
   expect(drawRounds('1', 40, hosts).slice(0, 20)).toEqual(drawRounds('1', 20, hosts));
   expect(drawRounds('2', 20, hosts)).not.toEqual(drawRounds('1', 20, hosts));
 });

@@ -80,7 +80,7 @@ export function defineBootstrapTests(version: EtcdVersion): void {
     expect(lines(ours.stdout)).toEqual(lines(theirs.stdout + theirs.stderr));
   });
 
-  test('every node has cluster state existing, no first-start permit and one etcd on its data directory', () => {
+  test('after bootstrap, every node has initial-cluster-state existing, one etcd process and no permission left to start without data', () => {
     for (const node of cluster.nodes) {
       expect(node.confValue('ETCD_INITIAL_CLUSTER_STATE')).toBe('existing');
       expect(node.confValue('ETCD_NAME')).toBe(node.name);
@@ -147,7 +147,7 @@ export function defineBootstrapTests(version: EtcdVersion): void {
     for (const { notAfter } of certificates) expect(Date.parse(notAfter)).toBeGreaterThan(Date.now());
   });
 
-  test('etcd enforces a new revocation list without a restart, and the agent restores its own list', async () => {
+  test('etcd enforces an externally written CRL without a restart, and the agent then puts its own CRL back', async () => {
     const [node] = cluster.nodes;
     const inState = (...path: string[]) => readFileSync(join(cluster.stateDir, ...path), 'utf8');
     const authority = {
@@ -177,7 +177,7 @@ export function defineBootstrapTests(version: EtcdVersion): void {
   });
 
   // This test must run last, because it destroys the cluster.
-  test('status and health exit with 0, 3, 4 and 5 as agents and members are killed', async () => {
+  test('status and health exit with 0 (healthy), 3 (degraded), 4 (no quorum) and 5 (unreachable) as agents and members are killed', async () => {
     const [first, second, third] = cluster.nodes;
     await expectExitCodes({ status: 0, health: 0 });
     await first!.terminateAgent();

@@ -177,7 +177,7 @@ export function defineProcessTests(version: EtcdVersion): void {
     expect(read).toEqual({ kind: 'found', value });
   }, 300_000);
 
-  test("another cluster's data is neither started nor moved, and the member resumes with its own data", async () => {
+  test("the agent neither starts etcd on another cluster's data nor moves it, and starts the member once its own data is back", async () => {
     const node = world.nodes[0]!;
     const own = join(node.dir, 'own-data');
     await roundWithoutRepair(async () => {

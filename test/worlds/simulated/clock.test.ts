@@ -52,7 +52,7 @@ it('rejects an aborted sleep with the abort reason', async () => {
   await expect(clock.forProcess(awake).sleep(1, stop.signal)).rejects.toBe('enough');
 });
 
-it('never wakes a process that drops its callbacks', async () => {
+it('never resolves a sleep of a simulated process that discards its timer callbacks', async () => {
   const clock = new SimClock();
   let woken = false;
   void clock

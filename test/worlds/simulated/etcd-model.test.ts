@@ -278,7 +278,7 @@ describe('a simulated repair', () => {
     }
   });
 
-  it('lets a wiped member start under its removed ID if the peer it queries is stale', async () => {
+  it('lets a wiped member start under its removed ID if the peer it queries has not learned of the removal', async () => {
     const cluster = await ModelCluster.started('stale', '3.5.30', 3);
     await cluster.wait(6_000);
     // n0 is queried first and does not learn of the removal.
@@ -296,7 +296,7 @@ describe('a simulated repair', () => {
 });
 
 describe('etcd failure modes in the model', () => {
-  it('a wiped member restarted under its old ID panics under the same leader and leaves a WAL', async () => {
+  it('a wiped member restarted under its old ID panics unless the leader has changed, and leaves a WAL behind', async () => {
     const cluster = await ModelCluster.started('panic');
     const [wiped] = cluster.followers() as [ModelMember];
     await cluster.call(cluster.leader().admin.put('a', 'b'));

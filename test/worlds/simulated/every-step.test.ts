@@ -76,7 +76,7 @@ describe('a repair completes despite a fault at any step', () => {
     expect(failed, failed.join('\n')).toEqual([]);
   });
 
-  it('a planted bug that needs an interrupted repair is detected', async () => {
+  it('the simulation detects a deliberate bug that appears only if the agent is killed during a repair', async () => {
     const [found] = await failuresOf(repairs[0]!, 1, entryForgotten);
     expect(found).toMatch(/^agent killed after .*\n.*not healed within/);
   });

@@ -32,7 +32,7 @@ async function world(flavour: ServiceFlavour) {
   return { invariants, cluster, faults, host, idOf, former, joins };
 }
 
-test('a failed join is retried successfully on a disk with space for only one copy besides the old data', async () => {
+test('if a member fails while rejoining, the retry succeeds on a disk with space for only the old data and one new copy', async () => {
   const { invariants, cluster, faults, host, idOf, former, joins } = await world('systemd');
   host.freeBytes = () => (host.disk.members().length > 1 ? 100 : 300) * 1024 ** 2;
   await faults.make({ kind: 'corruptWal', on: 'follower' });
@@ -49,7 +49,7 @@ test('a failed join is retried successfully on a disk with space for only one co
   expect(invariants.breaches).toEqual([]);
 });
 
-test('a failed join that the agent has stopped is not restarted, although the stop hides the failure', async () => {
+test('a member whose database is damaged while it rejoins is repaired again, not restarted on that data after the agent stops it', async () => {
   const { invariants, cluster, faults, joins } = await world('process');
   await faults.make({ kind: 'wipe', on: 'follower', etcd: 'killed' });
   await joins();

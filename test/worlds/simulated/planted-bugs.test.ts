@@ -20,7 +20,7 @@ const plantedFrom: Readonly<Record<string, number>> = {
   topologyAsInitialCluster: 55,
 };
 
-describe('the simulation detects a planted bug', () => {
+describe('the simulation detects a deliberately injected bug', () => {
   it.each([...Object.keys(plants), ...Object.keys(changePlants)])(
     '%s',
     { timeout: 20 * minutes },
@@ -31,7 +31,7 @@ describe('the simulation detects a planted bug', () => {
     },
   );
 
-  it('in each guard of automatic maintenance', { timeout: 20 * minutes }, async () => {
+  it('in each safety check of automatic maintenance', { timeout: 20 * minutes }, async () => {
     const entries = Object.entries(maintenancePlants);
     const jobs = entries.flatMap(([plant, { from }]) => seedJobs(from, 1, plant, maintenanceSeed));
     const { failed } = await failuresOf(jobs, jobs.length);
@@ -44,7 +44,7 @@ describe('the simulation detects a planted bug', () => {
     }
   });
 
-  it(`${Object.keys(scenarioPlants).join(', ')}: each in its designated scenario`, {
+  it(`${Object.keys(scenarioPlants).join(', ')}: each in the fault scenario written to expose it`, {
     timeout: 20 * minutes,
   }, async () => {
     const jobs = Object.keys(scenarioPlants).flatMap(scenarioPlantJobs);

@@ -40,8 +40,8 @@ describe('automatic maintenance', () => {
   });
 });
 
-describe('a failure condition combined with an unavailable component', () => {
-  it('writes return during every modelled pair of faults, and none is lost', {
+describe('a cluster with a fault while one of its components is also unavailable', () => {
+  it('accepts writes again and loses none, for every modelled pair of faults', {
     timeout: 40 * minutes,
   }, async () => {
     await expectNoFailures(pairJobs(1, 1));

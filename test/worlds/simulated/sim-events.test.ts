@@ -21,14 +21,14 @@ async function world() {
   return { invariants, cluster, faults: await SimFaults.of(cluster) };
 }
 
-test('an action without a logged decision violates I8', async () => {
+test('the invariant checker reports an agent action that has no logged decision (invariant I8)', async () => {
   const { invariants, cluster } = await world();
   const [node] = cluster.nodes;
   invariants.onAction(node!, { kind: 'disarm', what: 'an alarm' });
   expect(invariants.breaches.map(({ invariant }) => invariant)).toEqual(['I8']);
 });
 
-test("a logged action does not violate I8, even if the host's disk is rolled back later", async () => {
+test("the invariant checker accepts an agent action with a logged decision, even if the host's disk is rolled back later", async () => {
   const { invariants, cluster, faults } = await world();
   await faults.make({ kind: 'copyDisk', on: 'follower' });
   await faults.make({ kind: 'wipe', on: 'follower', etcd: 'killed' });
