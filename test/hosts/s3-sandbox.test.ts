@@ -23,7 +23,9 @@ function installEtcdctl(host: Host): void {
 }
 
 function uploadFromSandbox(lab: Lab): void {
-  test("the process that uploads snapshots to S3 runs in the agent's systemd sandbox at a low priority", async ({ onTestFinished }) => {
+  test("the process that uploads snapshots to S3 runs in the agent's systemd sandbox at a low priority", async ({
+    onTestFinished,
+  }) => {
     const host = lab.host('etcd0');
     const [s3, key] = await Promise.all([startS3Server(), generateIdentity()]);
     onTestFinished(() => s3.stop());

@@ -21,7 +21,11 @@ interface Link {
 }
 
 if (isKilledRun) {
-  test('the child test run waits until it is killed by the parent run, which checks what is left behind', runUntilKilled, 600_000);
+  test(
+    'the child test run waits until it is killed by the parent run, which checks what is left behind',
+    runUntilKilled,
+    600_000,
+  );
 } else {
   const file = fileURLToPath(import.meta.url);
   const booting = await killedRun(file, 'booting');

@@ -19,7 +19,9 @@ const secret = 'Zq7confidential';
 await hostSuite(() => {}, postFromSandbox, { names: ['etcd0'], equip: () => fromPackage });
 
 function postFromSandbox(lab: Lab): void {
-  test('the agent delivers webhooks from inside its systemd sandbox, and a hung receiver does not block an agent restart', async ({ onTestFinished }) => {
+  test('the agent delivers webhooks from inside its systemd sandbox, and a hung receiver does not block an agent restart', async ({
+    onTestFinished,
+  }) => {
     const host = lab.host('etcd0');
     const receiver = { hangs: false, hung: 0, received: [] as string[] };
     const pem = selfSignedCertificate(subnet.coordinator);

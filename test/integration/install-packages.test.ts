@@ -79,13 +79,16 @@ test.each([
   ['Package etcd-agent.rpm is not signed', { sign: true, import: true }],
   ['Public key for etcd-agent.rpm is not installed', { sign: false, import: true }],
   ['No space left on device', { sign: false, import: false }],
-])('if a host rejects the agent package with "%s", signing or importing a key is advised only for a signature error', async (message, expected) => {
-  writeFileSync(mock('rejection'), `${message}\n`);
-  const outcome = await install('el8', '--package', packageFile('etcd-agent-0.2.0-1.x86_64.rpm'));
-  expectExit(outcome, 1);
-  const { next } = errorOf(outcome.stdout);
-  expect({ sign: next.includes('--sign'), import: next.includes('rpm --import') }).toEqual(expected);
-});
+])(
+  'if a host rejects the agent package with "%s", signing or importing a key is advised only for a signature error',
+  async (message, expected) => {
+    writeFileSync(mock('rejection'), `${message}\n`);
+    const outcome = await install('el8', '--package', packageFile('etcd-agent-0.2.0-1.x86_64.rpm'));
+    expectExit(outcome, 1);
+    const { next } = errorOf(outcome.stdout);
+    expect({ sign: next.includes('--sign'), import: next.includes('rpm --import') }).toEqual(expected);
+  },
+);
 
 function install(system: string, ...words: string[]) {
   const env = { PATH: `${mock('.')}:/usr/bin:/bin` };

@@ -74,7 +74,10 @@ withAgentsOf('15b0a96f', () => {
     await waitFor('a write', async () => (await put('/live/0')).code === 0, 180_000, 1_000);
   });
 
-  test("the older release's coordinator can still read the state directory and query the current agent", expectOlderCoordinatorReads);
+  test(
+    "the older release's coordinator can still read the state directory and query the current agent",
+    expectOlderCoordinatorReads,
+  );
 });
 
 withAgentsOf('9bfa68d', () => {
@@ -149,7 +152,10 @@ withAgentsOf('9bfa68d', () => {
     for (const node of cluster.nodes) expectExit(await cluster.etcdctl(['get', 'key'], [node]), 0);
   });
 
-  test("the older release's coordinator can still read the state directory and query the current agent", expectOlderCoordinatorReads);
+  test(
+    "the older release's coordinator can still read the state directory and query the current agent",
+    expectOlderCoordinatorReads,
+  );
 });
 
 withAgentsOf('27d9949', () => {

@@ -9,6 +9,9 @@ test.each([
   'paused-healing+host-dead@other',
   'nospace+host-dead',
   'interrupted-rotation+stale-state',
-])('the agents, or the commands that the CLI suggests, recover the cluster from two simultaneous faults: %s', async (name) => {
-  await runRealPair(pairs.find((pair) => pair.name === name)!, rotatingEtcd('3.7.5'));
-});
+])(
+  'the agents, or the commands that the CLI suggests, recover the cluster from two simultaneous faults: %s',
+  async (name) => {
+    await runRealPair(pairs.find((pair) => pair.name === name)!, rotatingEtcd('3.7.5'));
+  },
+);

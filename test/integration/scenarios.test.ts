@@ -34,7 +34,10 @@ test('at least twenty scenarios run against real etcd', () => {
   expect(runnable.length).toBeGreaterThanOrEqual(20);
 });
 
-test.each(runnable)('a real etcd cluster reaches the expected outcome of the fault scenario $name', (scenario) => runScenario(world, scenario));
+test.each(runnable)(
+  'a real etcd cluster reaches the expected outcome of the fault scenario $name',
+  (scenario) => runScenario(world, scenario),
+);
 
 // The remaining tests dismantle the cluster. In etcd 3.5.1 to 3.5.19, the database permanently lists a repaired member
 // as a learner.

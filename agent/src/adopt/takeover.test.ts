@@ -85,45 +85,48 @@ async function expectPreviousAfterBoot(fake: FakeHost, original: Record<string, 
   expect((await adoptionOf(fake).status()).stage).toBe('none');
 }
 
-describe.each(Object.entries(layouts))("the agent's takeover of an existing etcd that runs as %s", (_name, layout: Layout) => {
-  test('a power cut at any step of a takeover restores the previous etcd', async () => {
-    let changes = 0;
-    for (; ; changes++) {
-      const fake = fakeHost(layout);
-      const original = fake.footprint();
-      if (!(await cutPowerAfter(fake, changes, () => take(fake)))) break;
-      await expectPreviousAfterBoot(fake, original);
-    }
-    expect(changes).toBeGreaterThan(20);
-  });
+describe.each(Object.entries(layouts))(
+  "the agent's takeover of an existing etcd that runs as %s",
+  (_name, layout: Layout) => {
+    test('a power cut at any step of a takeover restores the previous etcd', async () => {
+      let changes = 0;
+      for (; ; changes++) {
+        const fake = fakeHost(layout);
+        const original = fake.footprint();
+        if (!(await cutPowerAfter(fake, changes, () => take(fake)))) break;
+        await expectPreviousAfterBoot(fake, original);
+      }
+      expect(changes).toBeGreaterThan(20);
+    });
 
-  test('undo restores every file and owner, even after a power cut at any step', async () => {
-    // The first change records the undo. Until then, the node remains taken over.
-    for (let changes = 1, isCut = true; isCut; changes++) {
+    test('undo restores every file and owner, even after a power cut at any step', async () => {
+      // The first change records the undo. Until then, the node remains taken over.
+      for (let changes = 1, isCut = true; isCut; changes++) {
+        const fake = fakeHost(layout);
+        const original = fake.footprint();
+        await take(fake);
+        isCut = await cutPowerAfter(fake, changes, () => adoptionOf(fake).undo(loops));
+        if (!isCut) expect([fake.running, fake.footprint()]).toEqual(['previous', original]);
+        await expectPreviousAfterBoot(fake, original);
+      }
+    });
+
+    test('after a takeover, etcd runs on the same WAL and is started only by the agent, even after a reboot', async () => {
       const fake = fakeHost(layout);
-      const original = fake.footprint();
       await take(fake);
-      isCut = await cutPowerAfter(fake, changes, () => adoptionOf(fake).undo(loops));
-      if (!isCut) expect([fake.running, fake.footprint()]).toEqual(['previous', original]);
-      await expectPreviousAfterBoot(fake, original);
-    }
-  });
-
-  test('after a takeover, etcd runs on the same WAL and is started only by the agent, even after a reboot', async () => {
-    const fake = fakeHost(layout);
-    await take(fake);
-    expect(fake.running).toBe('agent');
-    expect(fake.boot()).toBe(false);
-    await adoptionOf(fake).recover();
-    const { files, store } = fake.agent().host;
-    expect(await store.spec()).toBeDefined();
-    expect(fake.isEnabled('etcd.service')).toBe(true);
-    expect(await readWal(files, walPathOf(fake.dataDir))).toMatchObject({ kind: 'present' });
-    expect(await files.stat(join(fake.walDir, segment))).toMatchObject(etcdUser);
-    const walDir = layout.walDir && fake.path('wal-disk');
-    expect(await isWalMisplaced(files, { dataDir: fake.dataDir, ...(walDir && { walDir }) })).toBe(false);
-  });
-});
+      expect(fake.running).toBe('agent');
+      expect(fake.boot()).toBe(false);
+      await adoptionOf(fake).recover();
+      const { files, store } = fake.agent().host;
+      expect(await store.spec()).toBeDefined();
+      expect(fake.isEnabled('etcd.service')).toBe(true);
+      expect(await readWal(files, walPathOf(fake.dataDir))).toMatchObject({ kind: 'present' });
+      expect(await files.stat(join(fake.walDir, segment))).toMatchObject(etcdUser);
+      const walDir = layout.walDir && fake.path('wal-disk');
+      expect(await isWalMisplaced(files, { dataDir: fake.dataDir, ...(walDir && { walDir }) })).toBe(false);
+    });
+  },
+);
 
 test('a takeover of an existing etcd moves aside only the systemd drop-ins that set etcd options', async () => {
   const fake = fakeHost(layouts['etcd.service with a YAML etcd.conf and drop-ins']);

@@ -64,30 +64,33 @@ test.each([
   [undefined, 'new'],
   ['old', 'new'],
   ['old', undefined],
-])('a power cut at any step of moving the WAL from disk %s to disk %s leaves exactly one complete WAL', async (from, to) => {
-  for (let changes = 0, isDone = false; !isDone; changes++) {
-    const dir = scratch();
-    await createMember(dir, from);
-    const target = directoriesIn(dir, to);
-    isDone = await moveWal({ files: losingPower(changes), chance }, target, undefined).then(
-      () => true,
-      () => false,
-    );
-    expect(changes).toBeLessThan(20);
-    await cleanUpWalMove(linuxFiles, target.dataDir);
-    await linkExistingWal(linuxFiles, target);
-    for (const path of [
-      walPathOf(target.dataDir),
-      etcdWalSetting(target).walDir ?? walPathOf(target.dataDir),
-    ])
-      expect(readFileSync(join(path, segment), 'utf8'), `after ${changes} changes`).toBe('entries');
-    await moveWal(host, target, undefined);
-    expect(await isWalMisplaced(linuxFiles, target)).toBe(false);
-    const homes = (disk: string) => (existsSync(join(dir, disk)) ? readdirSync(join(dir, disk)).length : 0);
-    expect([homes('old'), homes('new')]).toEqual([0, to === undefined ? 0 : 1]);
-    expect(readdirSync(join(target.dataDir, 'member'))).toEqual(['wal', 'wal-parent']);
-  }
-});
+])(
+  'a power cut at any step of moving the WAL from disk %s to disk %s leaves exactly one complete WAL',
+  async (from, to) => {
+    for (let changes = 0, isDone = false; !isDone; changes++) {
+      const dir = scratch();
+      await createMember(dir, from);
+      const target = directoriesIn(dir, to);
+      isDone = await moveWal({ files: losingPower(changes), chance }, target, undefined).then(
+        () => true,
+        () => false,
+      );
+      expect(changes).toBeLessThan(20);
+      await cleanUpWalMove(linuxFiles, target.dataDir);
+      await linkExistingWal(linuxFiles, target);
+      for (const path of [
+        walPathOf(target.dataDir),
+        etcdWalSetting(target).walDir ?? walPathOf(target.dataDir),
+      ])
+        expect(readFileSync(join(path, segment), 'utf8'), `after ${changes} changes`).toBe('entries');
+      await moveWal(host, target, undefined);
+      expect(await isWalMisplaced(linuxFiles, target)).toBe(false);
+      const homes = (disk: string) => (existsSync(join(dir, disk)) ? readdirSync(join(dir, disk)).length : 0);
+      expect([homes('old'), homes('new')]).toEqual([0, to === undefined ? 0 : 1]);
+      expect(readdirSync(join(target.dataDir, 'member'))).toEqual(['wal', 'wal-parent']);
+    }
+  },
+);
 
 test('one rename quarantines both the data directory and its separate WAL, and the next member gets a new WAL', async () => {
   const dir = scratch();

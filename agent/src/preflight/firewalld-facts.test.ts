@@ -54,9 +54,12 @@ it.each([
   ['a rich rule for one node', zone('public', {}, rule('address="203.0.113.130"')), 'closed'],
   ['a rich rule for all other hosts', zone('public', {}, rule('NOT address="203.0.113.0/24"')), 'closed'],
   ['a rich rule that rejects', zone('public', {}, rule('address="203.0.113.0/24"', 'reject')), 'closed'],
-])('determines whether a port is open to the other nodes in a firewalld zone with %s', async (_, text, state) => {
-  expect(await states(text)).toEqual([`public ${state}`]);
-});
+])(
+  'determines whether a port is open to the other nodes in a firewalld zone with %s',
+  async (_, text, state) => {
+    expect(await states(text)).toEqual([`public ${state}`]);
+  },
+);
 
 it('reports a port that is missing from the permanent configuration', async () => {
   expect(await states(zone('public', { ports: '2380/tcp' }), zone('public'))).toEqual(['public runtimeOnly']);

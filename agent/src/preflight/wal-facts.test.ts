@@ -14,6 +14,9 @@ test.each([
   ['/mnt/wal/etcd', '/mnt/wal', undefined],
   ['/mnt/wallet', '/mnt', undefined],
   ['/mnt/old', '/mnt', undefined],
-])('for the WAL path %s, currently on the mount %s, the fstab entry that is not mounted is %s', (path, mounted, expected) => {
-  expect(unmountedInFstab(fstab, path, mounted)).toBe(expected);
-});
+])(
+  'for the WAL path %s, currently on the mount %s, the fstab entry that is not mounted is %s',
+  (path, mounted, expected) => {
+    expect(unmountedInFstab(fstab, path, mounted)).toBe(expected);
+  },
+);

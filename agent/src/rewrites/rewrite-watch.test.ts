@@ -234,17 +234,20 @@ test('the saved copies of files that other programs rewrote are limited in numbe
 test.each([
   ['in watch mode', { mode: 'watch' }],
   ['during a pause', { mode: 'auto', pause: { until: '2999-01-01T00:00:00.000Z' } }],
-])('a drop-in that another program rewrote is only reported %s, and is restored once automatic healing resumes', async (_, blocked) => {
-  const { host, watch } = await agent();
-  await host.services.install(await etcdUnit(host, (await host.store.spec())!));
-  const own = readFileSync(dropIn, 'utf8');
-  healing = blocked;
-  writeFileSync(dropIn, 'foreign');
-  await watch.poll();
-  expect(await watch.report()).toMatchObject([{ path: dropIn, count: 1, restorePending: true }]);
-  expect(readFileSync(dropIn, 'utf8')).toBe('foreign');
-  healing = { mode: 'auto' };
-  await watch.poll();
-  expect(await watch.report()).toMatchObject([{ path: dropIn, count: 1, restorePending: false }]);
-  expect(readFileSync(dropIn, 'utf8')).toBe(own);
-});
+])(
+  'a drop-in that another program rewrote is only reported %s, and is restored once automatic healing resumes',
+  async (_, blocked) => {
+    const { host, watch } = await agent();
+    await host.services.install(await etcdUnit(host, (await host.store.spec())!));
+    const own = readFileSync(dropIn, 'utf8');
+    healing = blocked;
+    writeFileSync(dropIn, 'foreign');
+    await watch.poll();
+    expect(await watch.report()).toMatchObject([{ path: dropIn, count: 1, restorePending: true }]);
+    expect(readFileSync(dropIn, 'utf8')).toBe('foreign');
+    healing = { mode: 'auto' };
+    await watch.poll();
+    expect(await watch.report()).toMatchObject([{ path: dropIn, count: 1, restorePending: false }]);
+    expect(readFileSync(dropIn, 'utf8')).toBe(own);
+  },
+);

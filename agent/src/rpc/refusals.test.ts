@@ -43,21 +43,24 @@ async function call(method: Method, params: object, state: ObservedState | undef
 it.each([
   [false, 'not replaced'],
   [true, 'would not be replaced'],
-])('a member replacement refused by the quorum check is recorded as an event with the reason (dry run: %s)', async (dryRun, what) => {
-  const state = observed({ cluster: cluster([0, 1, 2], [0]) });
-  const { answer, events } = await call('member.replace', { dryRun, by: 'ann' }, state);
-  expect(answer).toMatchObject({ accepted: false });
-  expect(events).toEqual([
-    [
-      'operator',
-      'replaceMember',
-      expect.stringContaining(
-        `${what} (requested by ann): quorum: 1 of 3 voters healthy without this member, 2 needed`,
-      ),
-      expect.objectContaining({ by: 'ann', quorum: '1 of 3 voters healthy without this member, 2 needed' }),
-    ],
-  ]);
-});
+])(
+  'a member replacement refused by the quorum check is recorded as an event with the reason (dry run: %s)',
+  async (dryRun, what) => {
+    const state = observed({ cluster: cluster([0, 1, 2], [0]) });
+    const { answer, events } = await call('member.replace', { dryRun, by: 'ann' }, state);
+    expect(answer).toMatchObject({ accepted: false });
+    expect(events).toEqual([
+      [
+        'operator',
+        'replaceMember',
+        expect.stringContaining(
+          `${what} (requested by ann): quorum: 1 of 3 voters healthy without this member, 2 needed`,
+        ),
+        expect.objectContaining({ by: 'ann', quorum: '1 of 3 voters healthy without this member, 2 needed' }),
+      ],
+    ]);
+  },
+);
 
 it('an accepted member replacement records one event, and its dry run records none', async () => {
   const state = observed({ cluster: cluster([0, 1, 2], [0, 1, 2]) });

@@ -70,6 +70,9 @@ it.each([
   ['data', 'container_var_lib_t', undefined],
   ['config', 'var_lib_t', 'etc_t'],
   ['config', 'cert_t', undefined],
-] as const)('a %s path with the SELinux type %s needs a file context rule for this type, if any: %s', (role, type, needed) => {
-  expect(neededType(role, type)).toBe(needed);
-});
+] as const)(
+  'a %s path with the SELinux type %s needs a file context rule for this type, if any: %s',
+  (role, type, needed) => {
+    expect(neededType(role, type)).toBe(needed);
+  },
+);

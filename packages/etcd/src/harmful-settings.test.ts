@@ -16,11 +16,14 @@ test.each([
   ['ETCD_COMPACTION_BATCH_LIMIT', '-1', '0'],
   ['ETCD_BACKEND_BATCH_INTERVAL', '100ns', '10ms'],
   ['ETCD_CORRUPT_CHECK_TIME', '-5m', '0s'],
-])('the harmful option %s=%s is refused when configuring members, but a stored topology with it still loads; %s is allowed', (name, harmful, safe) => {
-  expect(harmfulSettings({ options: { [name]: harmful } })).toEqual([expect.stringContaining(name)]);
-  expect(whyReserved(name, harmful)).toBeUndefined();
-  expect(harmfulSettings({ options: { [name]: safe } })).toEqual([]);
-});
+])(
+  'the harmful option %s=%s is refused when configuring members, but a stored topology with it still loads; %s is allowed',
+  (name, harmful, safe) => {
+    expect(harmfulSettings({ options: { [name]: harmful } })).toEqual([expect.stringContaining(name)]);
+    expect(whyReserved(name, harmful)).toBeUndefined();
+    expect(harmfulSettings({ options: { [name]: safe } })).toEqual([]);
+  },
+);
 
 test('a missing quota and a quota of 0 both mean 2 GiB', () => {
   expect([undefined, 0, 5].map((quotaBackendBytes) => effectiveQuota({ quotaBackendBytes }))).toEqual([

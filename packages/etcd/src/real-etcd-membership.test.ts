@@ -142,10 +142,17 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       await expect.poll(move, { timeout: 60_000 }).toBe(true);
     });
 
-    it.runIf(!learners)('rejects a learner if the version does not support learners, instead of adding a voter', async () => {
-      await expectKind(admin(0).memberAdd([unusedPeerUrl], 'learner'), 'other', /does not support learners/);
-      expect(await admin(0).memberList({ linearizable: true })).toHaveLength(3);
-    });
+    it.runIf(!learners)(
+      'rejects a learner if the version does not support learners, instead of adding a voter',
+      async () => {
+        await expectKind(
+          admin(0).memberAdd([unusedPeerUrl], 'learner'),
+          'other',
+          /does not support learners/,
+        );
+        expect(await admin(0).memberList({ linearizable: true })).toHaveLength(3);
+      },
+    );
 
     it('adds a member, which starts and becomes a voter, and then removes it', async () => {
       const [peer, client] = await freePorts(2);

@@ -14,9 +14,12 @@ it.each([
   ],
   ['3.7.4', batchLimit, { ETCD_COMPACTION_BATCH_LIMIT: '500' }],
   ['3.7.4', { ...batchLimit, ETCD_COMPACTION_BATCH_LIMIT: '7' }, { ETCD_COMPACTION_BATCH_LIMIT: '7' }],
-])('for etcd %s, the experimental options %j are translated to their new names %j', (version, options, renamed) => {
-  expect(optionsFor(options, parseEtcdVersion(version)!)).toEqual(renamed);
-});
+])(
+  'for etcd %s, the experimental options %j are translated to their new names %j',
+  (version, options, renamed) => {
+    expect(optionsFor(options, parseEtcdVersion(version)!)).toEqual(renamed);
+  },
+);
 
 it.each([
   ['3.5.36', hashCheck],

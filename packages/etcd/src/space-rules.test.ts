@@ -13,7 +13,10 @@ it.each([
   ['3.7.4', false, ['power failure']],
   ['3.7.5', false, []],
   ['3.8.0', false, []],
-])('online defragmentation of etcd %s (managed by an agent: %s) comes with warnings about these risks: %j', (version, hasAgent, expected) => {
-  const risks = onlineDefragRisks(version, hasAgent).join();
-  expect(topics.filter((topic) => risks.includes(topic))).toEqual(expected);
-});
+])(
+  'online defragmentation of etcd %s (managed by an agent: %s) comes with warnings about these risks: %j',
+  (version, hasAgent, expected) => {
+    const risks = onlineDefragRisks(version, hasAgent).join();
+    expect(topics.filter((topic) => risks.includes(topic))).toEqual(expected);
+  },
+);

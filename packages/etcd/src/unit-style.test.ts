@@ -89,10 +89,13 @@ describe("a distribution's etcd unit", () => {
     '/usr/bin/etcd --config-file /etc/etcd/etcd.yml',
     '/usr/bin/etcd --config-file=/etc/etcd/etcd.yml --name x',
     '/usr/bin/env A=b /opt/etcd/etcd -config-file=/x',
-  ])('the command line %j names a config file, so the unit counts as not configured by environment variables', (command) => {
-    const unit = { execStart: [command], environment: {}, environmentFiles: [] };
-    expect(classifyUnit(unit, conf).style).toBe('configFile');
-  });
+  ])(
+    'the command line %j names a config file, so the unit counts as not configured by environment variables',
+    (command) => {
+      const unit = { execStart: [command], environment: {}, environmentFiles: [] };
+      expect(classifyUnit(unit, conf).style).toBe('configFile');
+    },
+  );
 
   it('can set the YAML config file through ETCD_CONFIG_FILE', () => {
     const unit = {

@@ -7,9 +7,12 @@ it.each([
   ['arm64', '3.4.23', 'ETCD_UNSUPPORTED_ARCH="arm64"\n'],
   ['arm64', '3.5.3', ''],
   ['x64', '3.4.23', ''],
-])('on architecture %s, etcd %s gets the unsupported-architecture override in etcd.conf only if it needs one: %j', (architecture, version, expected) => {
-  expect(renderArchitectureConf(architecture, parseEtcdVersion(version)!)).toBe(expected);
-});
+])(
+  'on architecture %s, etcd %s gets the unsupported-architecture override in etcd.conf only if it needs one: %j',
+  (architecture, version, expected) => {
+    expect(renderArchitectureConf(architecture, parseEtcdVersion(version)!)).toBe(expected);
+  },
+);
 
 it('the etcd version check sets ETCD_UNSUPPORTED_ARCH on arm64 only, and skips the notice that etcd then prints', () => {
   expect(architectureVariables('arm64')).toEqual({ ETCD_UNSUPPORTED_ARCH: 'arm64' });

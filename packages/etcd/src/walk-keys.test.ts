@@ -85,14 +85,17 @@ it.each<[string, (at: number) => string]>([
     (at) =>
       `/k8s/${at % 50 === 0 ? at % 3 : 'events'}/${((at * 7_919) % 100_003).toString(36)}-a-long-name-behind-it`,
   ],
-])('when paginating over keys %s, etcd scans each key only a few times, not once per page', async (_name, keyOf) => {
-  const count = 20_000;
-  const { looked, calls, seen } = await walkAll(
-    Array.from({ length: count }, (_, at) => Buffer.from(keyOf(at))),
-    100,
-  );
-  expect(seen).toHaveLength(count);
-  // Without windows, each key would be scanned about 100 times.
-  expect(looked / count).toBeLessThan(12);
-  expect(calls).toBeLessThan(3 * (count / 100));
-});
+])(
+  'when paginating over keys %s, etcd scans each key only a few times, not once per page',
+  async (_name, keyOf) => {
+    const count = 20_000;
+    const { looked, calls, seen } = await walkAll(
+      Array.from({ length: count }, (_, at) => Buffer.from(keyOf(at))),
+      100,
+    );
+    expect(seen).toHaveLength(count);
+    // Without windows, each key would be scanned about 100 times.
+    expect(looked / count).toBeLessThan(12);
+    expect(calls).toBeLessThan(3 * (count / 100));
+  },
+);

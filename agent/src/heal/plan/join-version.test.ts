@@ -12,6 +12,9 @@ it.each([
   ['3.7.0', ['3.7.4', '3.7.4'], undefined],
   ['3.6.17', ['3.7.5', '3.7.5'], undefined],
   ['3.6.17', [], undefined],
-])('a node with etcd %s that joins voters running %j first switches to this etcd version, if any: %s', (installed, voters, expected) => {
-  expect(binaryToJoinWith(parse(installed), voters.map(parse), binaries)?.version.text).toBe(expected);
-});
+])(
+  'a node with etcd %s that joins voters running %j first switches to this etcd version, if any: %s',
+  (installed, voters, expected) => {
+    expect(binaryToJoinWith(parse(installed), voters.map(parse), binaries)?.version.text).toBe(expected);
+  },
+);

@@ -155,9 +155,12 @@ test.each<[string, Situation, string | undefined]>([
     { nodes: [2, 3, 4], durations: { defragDue: 20_000 } },
     'handOver',
   ],
-])('the agent decides whether to defragment the local member, wait or do nothing, given %s', (_, situation, expected) => {
-  expect(outcome(situation)).toBe(expected);
-});
+])(
+  'the agent decides whether to defragment the local member, wait or do nothing, given %s',
+  (_, situation, expected) => {
+    expect(outcome(situation)).toBe(expected);
+  },
+);
 
 describe('when the database is near its quota', () => {
   const settings = { emergencyRetention: 1_000 };
@@ -211,25 +214,31 @@ describe('when the database is near its quota', () => {
     ['keys are still being deleted', '4999', 1_000, [noSpace], false],
     ['nothing has changed', '5000', 15_000, [noSpace], false],
     ['clients are writing', '4999', 15_000, [], false],
-  ])('the largest key prefixes are measured again only after deletions during a NOSPACE alarm have finished: %s', (_, revision, agoMs, alarms, isDue) => {
-    const facts = {
-      lastDefrag: { ...defragged, afterBytes: 1_000 * mib, setbacks: 1 },
-      prefixes: { ...measured.prefixes, revision, agoMs },
-    };
-    expect(outcome({ ...settled, nodes: [2, 3, 4], alarms, facts }) === 'measurePrefixes').toBe(isDue);
-  });
+  ])(
+    'the largest key prefixes are measured again only after deletions during a NOSPACE alarm have finished: %s',
+    (_, revision, agoMs, alarms, isDue) => {
+      const facts = {
+        lastDefrag: { ...defragged, afterBytes: 1_000 * mib, setbacks: 1 },
+        prefixes: { ...measured.prefixes, revision, agoMs },
+      };
+      expect(outcome({ ...settled, nodes: [2, 3, 4], alarms, facts }) === 'measurePrefixes').toBe(isDue);
+    },
+  );
 
   test.each([
     [1, 'defragment'],
     [2, 'defragment/backoff'],
-  ])('after %i ineffective defragmentations, a new compaction allows one immediate retry at most (next step: %s)', (setbacks, expected) => {
-    const facts = {
-      lastCompaction: { ...compacted, agoMs: 1_000, revision: '4000', wasAlarmed: true },
-      lastDefrag: { ...defragged, afterBytes: 1_000 * mib, setbacks },
-      prefixes: { agoMs: 0, revision: '5000', text: '', evidence: {} },
-    };
-    expect(outcome({ settings, sizes: full, alarms: [noSpace], facts })).toBe(expected);
-  });
+  ])(
+    'after %i ineffective defragmentations, a new compaction allows one immediate retry at most (next step: %s)',
+    (setbacks, expected) => {
+      const facts = {
+        lastCompaction: { ...compacted, agoMs: 1_000, revision: '4000', wasAlarmed: true },
+        lastDefrag: { ...defragged, afterBytes: 1_000 * mib, setbacks },
+        prefixes: { agoMs: 0, revision: '5000', text: '', evidence: {} },
+      };
+      expect(outcome({ settings, sizes: full, alarms: [noSpace], facts })).toBe(expected);
+    },
+  );
 
   test.each<[string, Situation, string | undefined]>([
     ['every member has space', {}, 'disarm'],
@@ -274,9 +283,12 @@ describe('during NOSPACE with a member or agent unavailable', () => {
     ],
     ['a minority of the members', { cluster: { ...oneDown, healthy: [id(2)] } }, 'defragment/members'],
     ['a minority of the agents', { peers: [silent(0), silent(1)] }, 'defragment/agents'],
-  ])('the agent decides whether to defragment the local member or wait, given %s', (_, situation, expected) => {
-    expect(outcome({ ...alarmed, ...situation })).toBe(expected);
-  });
+  ])(
+    'the agent decides whether to defragment the local member or wait, given %s',
+    (_, situation, expected) => {
+      expect(outcome({ ...alarmed, ...situation })).toBe(expected);
+    },
+  );
 
   const stepOf = (situation: Situation) =>
     planHeal(state({ alarms: [noSpace], sizes: small, others: full, ...situation })).decision?.step;
@@ -316,17 +328,20 @@ test.each<[string, MaintenancePolicy['emergencyRetention'], Situation, string | 
   ['auto keeps 1000 revisions without an alarm', 'auto', { alarms: [] }, '4000'],
   ['auto keeps no history that fills the quota', 'auto', {}, '5000'],
   ['a number of revisions is always kept', 1_000, {}, '4000'],
-])('the emergencyRetention setting selects the revision to compact to near the quota: %s', (_, emergencyRetention, situation, revision) => {
-  const facts = { lastDefrag: { ...defragged, afterBytes: full.fileBytes, setbacks: 1 } };
-  const seen = state({
-    settings: { emergencyRetention },
-    sizes: full,
-    alarms: [noSpace],
-    facts,
-    ...situation,
-  });
-  expect(planHeal(seen).decision?.step).toEqual({ kind: 'compact', revision });
-});
+])(
+  'the emergencyRetention setting selects the revision to compact to near the quota: %s',
+  (_, emergencyRetention, situation, revision) => {
+    const facts = { lastDefrag: { ...defragged, afterBytes: full.fileBytes, setbacks: 1 } };
+    const seen = state({
+      settings: { emergencyRetention },
+      sizes: full,
+      alarms: [noSpace],
+      facts,
+      ...situation,
+    });
+    expect(planHeal(seen).decision?.step).toEqual({ kind: 'compact', revision });
+  },
+);
 
 test('a member that lost its data is repaired before any compaction or defragmentation', () => {
   expect(planHeal(wiped({ maintenance: state({}).maintenance })).decision?.step.kind).toBe('beginRepair');

@@ -11,10 +11,13 @@ test.each<[string, boolean, Partial<ObservedState>]>([
   ['a repair has begun', true, { journal: journal() }],
   ['the node is fenced', true, { fencedBy: 99 }],
   ['the host may be a clone', true, { me: { ...observed().me, addressHere: false } }],
-])("after etcd is stopped manually, if %s, a manual start must wait for the agent's approval: %s", (_what, expected, change) => {
-  const state = observed({ ...stopped(manualStop), ...change });
-  expect(forbidsManualStart(state, planHeal(state))).toBe(expected);
-});
+])(
+  "after etcd is stopped manually, if %s, a manual start must wait for the agent's approval: %s",
+  (_what, expected, change) => {
+    const state = observed({ ...stopped(manualStop), ...change });
+    expect(forbidsManualStart(state, planHeal(state))).toBe(expected);
+  },
+);
 
 test('if the agent itself stopped etcd, the stop is reported only if it lasts, and as a planned operation', () => {
   const brief = observed(stopped({ ...manualStop, isStopPlanned: true }));

@@ -10,12 +10,15 @@ const taken = peer(0, { bootstrapId: '00000000-0000-4000-8000-00000000ffff' });
 it.each([
   ['has not been re-enrolled', silent(0)],
   ['has already been taken over', taken],
-])('while a new coordinator is taking over the cluster, a member replacement waits if a peer %s', (_, other) => {
-  expect(planHeal(observed({ ...ordered, peers: [other, peer(1)] }))).toMatchObject({
-    decision: undefined,
-    waiting: [{ cause: 'newCoordinator' }],
-  });
-});
+])(
+  'while a new coordinator is taking over the cluster, a member replacement waits if a peer %s',
+  (_, other) => {
+    expect(planHeal(observed({ ...ordered, peers: [other, peer(1)] }))).toMatchObject({
+      decision: undefined,
+      waiting: [{ cause: 'newCoordinator' }],
+    });
+  },
+);
 
 it('a requested member replacement starts once a new coordinator has re-enrolled all agents', () => {
   expect(stepOf(observed({ ...ordered, peers: [peer(0), peer(1)] }))?.kind).toBe('beginRepair');

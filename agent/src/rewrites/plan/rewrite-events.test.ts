@@ -63,15 +63,18 @@ test.each([
   [89, false],
   [91, true],
   [93, false],
-])('if a drop-in was missing from hour 90 to 92, an etcd started at hour %i needs a restart: %s', (at, pending) => {
-  const events = [
-    event({ kind: 'deleted', path: dropIn, changedMs: 90 * hour }),
-    event({ kind: 'restored', path: dropIn, changedMs: 92 * hour }),
-  ];
-  expect(rewrittenFiles(events, { ...current, running: { ...running, startedMs: at * hour } })).toMatchObject(
-    [{ count: 1, deleted: true, copy: null, restartPending: pending }],
-  );
-});
+])(
+  'if a drop-in was missing from hour 90 to 92, an etcd started at hour %i needs a restart: %s',
+  (at, pending) => {
+    const events = [
+      event({ kind: 'deleted', path: dropIn, changedMs: 90 * hour }),
+      event({ kind: 'restored', path: dropIn, changedMs: 92 * hour }),
+    ];
+    expect(
+      rewrittenFiles(events, { ...current, running: { ...running, startedMs: at * hour } }),
+    ).toMatchObject([{ count: 1, deleted: true, copy: null, restartPending: pending }]);
+  },
+);
 
 test('a deleted drop-in requires an etcd restart only while it is missing if no event records when it was restored', () => {
   const events = [event({ kind: 'deleted', path: dropIn, changedMs: 90 * hour })];

@@ -55,7 +55,10 @@ it.each([
   ['a minor upgrade with a member of unknown version', '3.6.17', '3.5.0', ['3.6.17', undefined], false],
   ['a single member before the cluster version rose', '3.6.17', '3.5.0', [], true],
   ['a single member after it rose', '3.6.17', '3.6.0', [], false],
-])('a failing etcd upgrade is rolled back only while the cluster version allows the previous binary: %s', (_name, installed, cluster, others, reverts) => {
-  const versions = { previous: '3.5.32', installed, cluster, others };
-  expect(planRollback(facts({ observed: crashing(3), versions })) !== undefined).toBe(reverts);
-});
+])(
+  'a failing etcd upgrade is rolled back only while the cluster version allows the previous binary: %s',
+  (_name, installed, cluster, others, reverts) => {
+    const versions = { previous: '3.5.32', installed, cluster, others };
+    expect(planRollback(facts({ observed: crashing(3), versions })) !== undefined).toBe(reverts);
+  },
+);

@@ -102,10 +102,13 @@ it.each([
   ['patroni', 'reload Patroni'],
   ['prometheus', 'reload Prometheus'],
   [undefined, 'restart app'],
-] as const)('after issuing a client certificate for %s, the next steps say to copy the files and then restart or reload the client', async (program, step) => {
-  await init();
-  expect(await issue({ program })).toMatch(new RegExp(`^copy .*\n${step}`));
-});
+] as const)(
+  'after issuing a client certificate for %s, the next steps say to copy the files and then restart or reload the client',
+  async (program, step) => {
+    await init();
+    expect(await issue({ program })).toMatch(new RegExp(`^copy .*\n${step}`));
+  },
+);
 
 it('warns if an external signer ignores --expiry, and writes no files if the signer fails', async () => {
   await initWithCompany(`signer: [${path('sign')}]`);

@@ -41,19 +41,22 @@ test.each([
   ['dropping', ['certs rotate-ca']],
   ['finishing', ['certs rotate-ca --finish']],
   ['aborting', ['certs rotate-ca --abort']],
-] as const)('during a CA rotation in stage %s with a pending restart, the status command suggests %j', (stage, commands) => {
-  const rotation = atStage({ startedAt: '', former: { etcd: 'key' } }, stage);
-  const status = {
-    ...{ verdict: 'ok', record: {}, rotation, trust: { next: [] }, snapshots: { overdue: false } },
-    uploads: null,
-    ...{ members: [], advice: [], certificates: [], failedWrites: [], rewrittenFiles: [] },
-    agents: [{ ...agent('n1'), pendingRestart: { settings: [], trust: true } }],
-  } as unknown as ClusterStatus;
-  expect(rotationLines(rotation)).toEqual([expect.stringContaining(`(etcd), stage ${stage}:`)]);
-  expect(statusNotes(status, []).map((line) => line.replace(/^next: coordinator | +#.*/g, ''))).toEqual(
-    commands,
-  );
-});
+] as const)(
+  'during a CA rotation in stage %s with a pending restart, the status command suggests %j',
+  (stage, commands) => {
+    const rotation = atStage({ startedAt: '', former: { etcd: 'key' } }, stage);
+    const status = {
+      ...{ verdict: 'ok', record: {}, rotation, trust: { next: [] }, snapshots: { overdue: false } },
+      uploads: null,
+      ...{ members: [], advice: [], certificates: [], failedWrites: [], rewrittenFiles: [] },
+      agents: [{ ...agent('n1'), pendingRestart: { settings: [], trust: true } }],
+    } as unknown as ClusterStatus;
+    expect(rotationLines(rotation)).toEqual([expect.stringContaining(`(etcd), stage ${stage}:`)]);
+    expect(statusNotes(status, []).map((line) => line.replace(/^next: coordinator | +#.*/g, ''))).toEqual(
+      commands,
+    );
+  },
+);
 
 test('before a bootstrap, the "adopt take" command is suggested only if etcd already runs on a host', () => {
   const first = (state: string) =>

@@ -75,10 +75,13 @@ test.each([
   [403, { 'sec-fetch-site': 'same-site' }, 'GET'],
   [405, {}, 'POST'],
   [405, {}, 'HEAD'],
-])('returns %i for headers %j and method %s without consuming the sign-in link', (status, headers, method) => {
-  const { access, get, signIn } = setUp();
-  const { cookie } = signIn();
-  const link = access.newLink();
-  expect(get(link, { ...headers, cookie }, method)).toMatchObject({ status });
-  expect(get(link).kind).toBe('signIn');
-});
+])(
+  'returns %i for headers %j and method %s without consuming the sign-in link',
+  (status, headers, method) => {
+    const { access, get, signIn } = setUp();
+    const { cookie } = signIn();
+    const link = access.newLink();
+    expect(get(link, { ...headers, cookie }, method)).toMatchObject({ status });
+    expect(get(link).kind).toBe('signIn');
+  },
+);

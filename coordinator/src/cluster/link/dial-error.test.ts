@@ -21,7 +21,10 @@ it('an agent that rejects an unknown parameter gets upgrade advice', () => {
 it.each([
   [403, /^coordinator token n0/],
   [401, /^use the state directory that manages this cluster/],
-])('if an agent rejects a connection with HTTP status %i, the advice depends on that status and not on the message', (status, next) => {
-  const { parts } = nodeFailure(nodeAddress!, new DialError('refused', 'in words of tomorrow', status));
-  expect(parts).toMatchObject({ exit: 'identity', next: expect.stringMatching(next) });
-});
+])(
+  'if an agent rejects a connection with HTTP status %i, the advice depends on that status and not on the message',
+  (status, next) => {
+    const { parts } = nodeFailure(nodeAddress!, new DialError('refused', 'in words of tomorrow', status));
+    expect(parts).toMatchObject({ exit: 'identity', next: expect.stringMatching(next) });
+  },
+);

@@ -10,9 +10,12 @@ test.each([
   ['silent', 'silent', 'down'],
   ['silent', 'unknown', 'down'],
   ['unknown', 'unknown', 'unknown'],
-] as const)("if a node sees a peer's agent as %s and its etcd as %s, the network link between them is shown as %s", (agent, etcd, state) => {
-  expect(linkState({ agent, etcd })).toBe(state);
-});
+] as const)(
+  "if a node sees a peer's agent as %s and its etcd as %s, the network link between them is shown as %s",
+  (agent, etcd, state) => {
+    expect(linkState({ agent, etcd })).toBe(state);
+  },
+);
 
 /** Each row lists what one node reports about nodes a, b, c...: up (+), down (-) or unknown (?). */
 function partition(...rows: string[]): string[] {

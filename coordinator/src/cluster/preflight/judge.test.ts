@@ -396,14 +396,17 @@ describe('preflight', () => {
     ['flags', 'warn', '/usr/lib/systemd/system/etcd.service passes --name --data-dir --listen-client-urls'],
     ['configFile', 'warn', '/etc/systemd/system/etcd.service passes --config-file'],
     ['unknown', 'fail', 'etcd.service is masked'],
-  ] as const)('rates an existing etcd.service with the configuration style "%s" as "%s", with details', (style, result, detail) => {
-    const service = { ...goodFacts('').service, unit: { style, detail } };
-    const [finding, ...more] = problemsWith({ facts: { service } });
-    expect(more).toEqual([]);
-    expect(finding).toMatchObject({ check: 'unit', result });
-    expect(finding!.message).toContain(detail);
-    expect(finding!.next).toBeDefined();
-  });
+  ] as const)(
+    'rates an existing etcd.service with the configuration style "%s" as "%s", with details',
+    (style, result, detail) => {
+      const service = { ...goodFacts('').service, unit: { style, detail } };
+      const [finding, ...more] = problemsWith({ facts: { service } });
+      expect(more).toEqual([]);
+      expect(finding).toMatchObject({ check: 'unit', result });
+      expect(finding!.message).toContain(detail);
+      expect(finding!.next).toBeDefined();
+    },
+  );
 
   it.each(['environment', 'flags'] as const)(
     'fails if an etcd.service configured through %s is already running, because it would keep its own data',

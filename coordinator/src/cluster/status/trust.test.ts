@@ -38,9 +38,12 @@ test.each([
   ['tls healthy healthy', false],
   ['tls down down', false],
   ['leaderless leaderless down', false],
-])('if the three members are in the states "%s", the apparent quorum loss is attributed to TLS errors: %s', (kinds, expected) => {
-  expect(diagnose(kinds).hidesQuorum).toBe(expected);
-});
+])(
+  'if the three members are in the states "%s", the apparent quorum loss is attributed to TLS errors: %s',
+  (kinds, expected) => {
+    expect(diagnose(kinds).hidesQuorum).toBe(expected);
+  },
+);
 
 test('a TLS error blocks the recover command, unless it comes from a node that is abandoned with --give-up', () => {
   expect(() => refuseTlsFailure(members('leaderless tls down'))).toThrow('TLS');
@@ -69,9 +72,12 @@ test.each([
   ['only an older company root', true, 'tls', [row('etcd CA', 'other', '2010')]],
   ['our CA from before its renewal', false, 'healthy', [row('etcd CA', 'other', '2010')]],
   ['an expired CA', false, 'tls', [row('etcd CA', 'other', '2010', '2029')]],
-])("if the nodes have %s, the coordinator's state directory is reported as outdated: %s", (_, expected, kinds, reported) => {
-  expect(diagnose(kinds, { reported }).stateOutdated).toBe(expected);
-});
+])(
+  "if the nodes have %s, the coordinator's state directory is reported as outdated: %s",
+  (_, expected, kinds, reported) => {
+    expect(diagnose(kinds, { reported }).stateOutdated).toBe(expected);
+  },
+);
 
 test('an old CA that only the running etcd process still trusts is reported, but no command is suggested', () => {
   expect(diagnose('healthy', { reported: [current, row('former etcd CA in use', 'old')] })).toMatchObject({

@@ -48,10 +48,13 @@ test('a migration whose keys have not been compared is reported as unfinished, w
 test.each([
   { moving: [{ node: 'n0', clientURL: 'https://127.0.0.1:2379' }] },
   { rollout: [{ node: 'n0', settings: { heartbeatInterval: 100, electionTimeout: 1_000 } }] },
-])('if the stored cluster record contains %j, the advice is to rerun the unfinished apply command', async (fields) => {
-  const { cluster, record } = await bootstrappedTestCluster();
-  await cluster.state.writeJson({ ...record, ...fields }, 'bootstrap.json');
-  expect((await unfinishedChange(cluster.state))?.next).toContain(
-    `apply -f ${'moving' in fields ? 'PREVIOUS_FILE' : cluster.state.file('cluster.yaml')}`,
-  );
-});
+])(
+  'if the stored cluster record contains %j, the advice is to rerun the unfinished apply command',
+  async (fields) => {
+    const { cluster, record } = await bootstrappedTestCluster();
+    await cluster.state.writeJson({ ...record, ...fields }, 'bootstrap.json');
+    expect((await unfinishedChange(cluster.state))?.next).toContain(
+      `apply -f ${'moving' in fields ? 'PREVIOUS_FILE' : cluster.state.file('cluster.yaml')}`,
+    );
+  },
+);

@@ -9,9 +9,12 @@ it.each([
   ['/app/usrs/', '/app/'],
   ['/ap/', '/'],
   ['app/', '/'],
-])('if the restore source has no keys under %s, the error suggests a dry run with the broader prefix %s', (prefix, parent) => {
-  expect(advice(prefix)).toContain(` data restore ${parent} --revision 7 --dry-run `);
-});
+])(
+  'if the restore source has no keys under %s, the error suggests a dry run with the broader prefix %s',
+  (prefix, parent) => {
+    expect(advice(prefix)).toContain(` data restore ${parent} --revision 7 --dry-run `);
+  },
+);
 
 it('if the restore source has no keys under /, the error does not suggest another data restore command', () => {
   expect(advice('/')).not.toContain('data restore');

@@ -17,11 +17,14 @@ it.each([
   [{ ETCDCTL_USER: 'ann:hunter2:x' }, 'hunter2:x'],
   [{ ETCDCTL_USER: 'ann', ETCDCTL_PASSWORD: 'hunter2' }, 'hunter2'],
   [{ ETCDCTL_USER: 'ann' }, 'hunter2 typed'],
-])('with the environment %j, the password is read but never appears in the serialized connection', async (env, password) => {
-  const connection = await resolveConnection({ endpoints: 'a:1' }, env, async () => 'hunter2 typed');
-  expect([connection.login?.name, connection.login?.password()]).toEqual(['ann', password]);
-  expect(inspect(connection) + JSON.stringify(connection)).not.toContain('hunter2');
-});
+])(
+  'with the environment %j, the password is read but never appears in the serialized connection',
+  async (env, password) => {
+    const connection = await resolveConnection({ endpoints: 'a:1' }, env, async () => 'hunter2 typed');
+    expect([connection.login?.name, connection.login?.password()]).toEqual(['ann', password]);
+    expect(inspect(connection) + JSON.stringify(connection)).not.toContain('hunter2');
+  },
+);
 
 it.each<ForeignOptions>([
   { endpoints: '' },

@@ -17,16 +17,19 @@ function firstNode(facts: Facts) {
 it.each([
   ['3.4.23', 2389],
   ['3.5.16', 2379],
-])('the draft topology for an http cluster on etcd %s keeps its URLs and adds https on port %d', (version, port) => {
-  const facts = factsOf({ ...layouts.debian, version });
-  for (const each of [facts, { ...facts, hosts: [] }])
-    expect(firstNode(each)).toMatchObject({
-      clientURL: `https://10.0.0.1:${port}`,
-      plaintextURLs: ['http://10.0.0.1:2379'],
-      advertiseClientURLs: facts.members[0]!.clientURLs,
-      peerURL: facts.members[0]!.peerURLs[0],
-    });
-});
+])(
+  'the draft topology for an http cluster on etcd %s keeps its URLs and adds https on port %d',
+  (version, port) => {
+    const facts = factsOf({ ...layouts.debian, version });
+    for (const each of [facts, { ...facts, hosts: [] }])
+      expect(firstNode(each)).toMatchObject({
+        clientURL: `https://10.0.0.1:${port}`,
+        plaintextURLs: ['http://10.0.0.1:2379'],
+        advertiseClientURLs: facts.members[0]!.clientURLs,
+        peerURL: facts.members[0]!.peerURLs[0],
+      });
+  },
+);
 
 it("if etcd serves http on localhost, the draft topology keeps that listener and serves https only on the node's address", () => {
   expect(firstNode(factsOf(layouts.runbook))).toMatchObject({

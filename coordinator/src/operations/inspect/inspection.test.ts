@@ -40,17 +40,20 @@ describe('inspecting common etcd installations', () => {
     ['debian', 'degraded', ['openAccess', 'plaintextPeer', 'plaintextClient', 'authenticationDisabled']],
     ['pigsty', 'ok', ['sharedCa', 'versionAuthBypass']],
     ['kubeadm', 'ok', ['sharedCa', 'authenticationDisabled']],
-  ] as const)('a %s installation yields the expected findings, exit status and a valid topology', (name, exit, expected) => {
-    const facts = factsOf(layouts[name]);
-    expect(ids(facts)).toEqual(expected);
-    expect(planInspection(facts).exit).toBe(exit);
-    expect(written(facts).etcd.dataDir).toBe(layouts[name].dataDir);
-    expect(written({ ...facts, hosts: [] }).nodes.map(({ address }) => address)).toEqual([
-      '10.0.0.1',
-      '10.0.0.2',
-      '10.0.0.3',
-    ]);
-  });
+  ] as const)(
+    'a %s installation yields the expected findings, exit status and a valid topology',
+    (name, exit, expected) => {
+      const facts = factsOf(layouts[name]);
+      expect(ids(facts)).toEqual(expected);
+      expect(planInspection(facts).exit).toBe(exit);
+      expect(written(facts).etcd.dataDir).toBe(layouts[name].dataDir);
+      expect(written({ ...facts, hosts: [] }).nodes.map(({ address }) => address)).toEqual([
+        '10.0.0.1',
+        '10.0.0.2',
+        '10.0.0.3',
+      ]);
+    },
+  );
 
   it('the draft topology keeps timings, quota, options and certificate names, and lists the settings that it omits', () => {
     const runbook = written(factsOf(layouts.runbook));
@@ -75,10 +78,13 @@ describe('inspecting common etcd installations', () => {
     [{ ETCD_AUTO_COMPACTION_MODE: 'revision', ETCD_AUTO_COMPACTION_RETENTION: '9' }, ['revision', '9']],
     [{ ETCD_AUTO_COMPACTION_MODE: 'periodic', ETCD_AUTO_COMPACTION_RETENTION: '0' }, [undefined, undefined]],
     [{ ETCD_AUTO_COMPACTION_MODE: 'periodic' }, [undefined, undefined]],
-  ])('the draft topology has both the auto-compaction mode and retention, or neither, for %j', (settings, expected) => {
-    const { etcd } = written(factsOf({ ...layouts.debian, settings }));
-    expect([etcd.autoCompactionMode, etcd.autoCompactionRetention]).toEqual(expected);
-  });
+  ])(
+    'the draft topology has both the auto-compaction mode and retention, or neither, for %j',
+    (settings, expected) => {
+      const { etcd } = written(factsOf({ ...layouts.debian, settings }));
+      expect([etcd.autoCompactionMode, etcd.autoCompactionRetention]).toEqual(expected);
+    },
+  );
 
   it('the draft topology omits a WAL directory that lies inside the data directory', () => {
     const { etcd, omitted } = written(

@@ -65,10 +65,13 @@ it.each([
   ['a deleted key', '6', [first, second], 'writing'],
   ['an updated key with a lease', '6', [plain, first, { ...second, modRevision: '6' }], 'writing'],
   ['a new key with a lease', '6', [plain, first, second, stored('d', { lease: '7' })], 'writing'],
-])('the source cluster counts as still being written to unless its only changes are expired leases: %s', async (_change, revision, keys, kind) => {
-  const reader = readerOf({ 5: [plain, first, second], [revision]: keys });
-  expect(await changesBetween(reader, '5', revision)).toMatchObject({ kind });
-});
+])(
+  'the source cluster counts as still being written to unless its only changes are expired leases: %s',
+  async (_change, revision, keys, kind) => {
+    const reader = readerOf({ 5: [plain, first, second], [revision]: keys });
+    expect(await changesBetween(reader, '5', revision)).toMatchObject({ kind });
+  },
+);
 
 it('the source cluster counts as still being written to if its recent revisions were compacted and cannot be checked', async () => {
   expect(await changesBetween(readerOf({ 6: [] }), '5', '6')).toMatchObject({ kind: 'writing' });

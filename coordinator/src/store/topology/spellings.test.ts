@@ -101,9 +101,12 @@ it.each<[string, unknown]>([
   ['etcd.heartbeatInterval', '250s'],
   ['pki.caExpiry', '0h'],
   ['etcd.options', { 'max-txn-ops': 1, ETCD_MAX_TXN_OPS: 1 }],
-])('the topology setting %s: %j is rejected, although a JSON schema cannot express the rule', (path, written) => {
-  expect(problemsOf(fileWith(path, written))).toContain(path);
-});
+])(
+  'the topology setting %s: %j is rejected, although a JSON schema cannot express the rule',
+  (path, written) => {
+    expect(problemsOf(fileWith(path, written))).toContain(path);
+  },
+);
 
 it('the JSON schema accepts the template and agrees with the parser on random spellings', () => {
   expect(fitsJsonSchema(parse(topologyTemplate))).toBe(true);
@@ -133,13 +136,16 @@ it.each<[string, unknown, unknown, unknown]>([
   ['healing.orphan', '90m', '1h30m', '1h'],
   ['snapshots.every', '24h', '1d', '2d'],
   ['pki.expiry', '525600m', '365d', '366d'],
-])('for the setting %s stored as %j, the equivalent %j is not a change, but %j is', (path, stored, same, other) => {
-  const before = read(fileWith(path, stored)).topology;
-  const edited = (value: unknown) => keepRetention(before, read(fileWith(path, value)));
-  expect(differences(before, edited(same).topology)).toEqual([]);
-  expect(read(parse(edited(same).sources.get('cluster.yaml')!)).topology.etcd).toEqual(before.etcd);
-  expect(differences(before, edited(other).topology)).not.toEqual([]);
-});
+])(
+  'for the setting %s stored as %j, the equivalent %j is not a change, but %j is',
+  (path, stored, same, other) => {
+    const before = read(fileWith(path, stored)).topology;
+    const edited = (value: unknown) => keepRetention(before, read(fileWith(path, value)));
+    expect(differences(before, edited(same).topology)).toEqual([]);
+    expect(read(parse(edited(same).sources.get('cluster.yaml')!)).topology.etcd).toEqual(before.etcd);
+    expect(differences(before, edited(other).topology)).not.toEqual([]);
+  },
+);
 
 describe('cipher suites', () => {
   const rsa = 'TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256';

@@ -156,21 +156,24 @@ function read(text: string): unknown {
   return reading.value;
 }
 
-test.each(paths)('the topology key %s is read the same in uppercase, in kebab-case and with equivalent forms of its value', (name, path) => {
-  const sample = samples.find((each) => valueAt(each, path) !== undefined);
-  expect(sample, `add ${name} to the sample`).toBeDefined();
-  const key = path.at(-1)!;
-  const isWord = keys.some((each) => each.isWord && each.path.join('.') === name);
-  const names =
-    typeof key === 'number' ? [] : [key.toUpperCase(), key.replace(/(?<=.)[A-Z]/g, '-$&').toLowerCase()];
-  const changes = [
-    ...names.map((each) => ({ key: each })),
-    ...retyped(valueAt(sample, path), isWord).map((value) => ({ value })),
-  ];
-  const expected = topologySchema.parse(sample);
-  for (const change of changes)
-    expect(read(written(sample!, path, change)), JSON.stringify(change)).toEqual(expected);
-});
+test.each(paths)(
+  'the topology key %s is read the same in uppercase, in kebab-case and with equivalent forms of its value',
+  (name, path) => {
+    const sample = samples.find((each) => valueAt(each, path) !== undefined);
+    expect(sample, `add ${name} to the sample`).toBeDefined();
+    const key = path.at(-1)!;
+    const isWord = keys.some((each) => each.isWord && each.path.join('.') === name);
+    const names =
+      typeof key === 'number' ? [] : [key.toUpperCase(), key.replace(/(?<=.)[A-Z]/g, '-$&').toLowerCase()];
+    const changes = [
+      ...names.map((each) => ({ key: each })),
+      ...retyped(valueAt(sample, path), isWord).map((value) => ({ value })),
+    ];
+    const expected = topologySchema.parse(sample);
+    for (const change of changes)
+      expect(read(written(sample!, path, change)), JSON.stringify(change)).toEqual(expected);
+  },
+);
 
 test.each([
   ['maintenance.window.days', ['[Sat, sunday]', 'Saturday, Sunday']],
@@ -220,18 +223,21 @@ test('errors report the right line numbers in a topology whose keys and values w
   ]);
 });
 
-test.each(['\r', '\r\n'])('a stored topology with %j line endings and nonstandard spellings is edited like its normalized form', (end) => {
-  const clean = `# Production\n${threeNodes}etcd:\n  clientPort: 2379 # for clients\n`;
-  const typed = clean.replace('nodes:', 'Nodes:').replace('2379', '"2379"').replaceAll('\n', end);
-  const { topology, sources } = topologyOf(typed);
-  const [node] = topology.nodes.map(({ name }) => name) as [string];
-  const edits = (text: string) => [
-    topologyDocument(text).toJS(),
-    withQuota(topology, text, 2 ** 30).text,
-    withoutNodesOf(topology, [node], text),
-    withNodesOf(topology, [node], text),
-    withNodeAddress(text, topology, topology, node),
-  ];
-  expect(edits(typed)).toEqual(edits(clean));
-  expect(sources.get('cluster.yaml')).toBe(String(topologyDocument(clean)));
-});
+test.each(['\r', '\r\n'])(
+  'a stored topology with %j line endings and nonstandard spellings is edited like its normalized form',
+  (end) => {
+    const clean = `# Production\n${threeNodes}etcd:\n  clientPort: 2379 # for clients\n`;
+    const typed = clean.replace('nodes:', 'Nodes:').replace('2379', '"2379"').replaceAll('\n', end);
+    const { topology, sources } = topologyOf(typed);
+    const [node] = topology.nodes.map(({ name }) => name) as [string];
+    const edits = (text: string) => [
+      topologyDocument(text).toJS(),
+      withQuota(topology, text, 2 ** 30).text,
+      withoutNodesOf(topology, [node], text),
+      withNodesOf(topology, [node], text),
+      withNodeAddress(text, topology, topology, node),
+    ];
+    expect(edits(typed)).toEqual(edits(clean));
+    expect(sources.get('cluster.yaml')).toBe(String(topologyDocument(clean)));
+  },
+);

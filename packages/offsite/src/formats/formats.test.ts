@@ -114,9 +114,12 @@ test.for([
   [bucketProblem, ['my.bucket-1'], ['s3://bucket', 'bucket/prefix', '..', '']],
   [prefixProblem, ['', 'a/b', 'a/'], ['/a', 'a//b', 'a/../b', 'a?b', '/']],
   [recipientProblem, [key.recipient], [withTypo(key.recipient), key.identity, 'ssh-ed25519 AAAA']],
-] as const)('valid S3 endpoints, proxies, buckets, prefixes and encryption recipients are accepted, and invalid ones are not: case %$', ([problemOf, valid, invalid]) => {
-  expect([...valid, ...invalid].filter((text) => problemOf(text) === undefined)).toEqual(valid);
-});
+] as const)(
+  'valid S3 endpoints, proxies, buckets, prefixes and encryption recipients are accepted, and invalid ones are not: case %$',
+  ([problemOf, valid, invalid]) => {
+    expect([...valid, ...invalid].filter((text) => problemOf(text) === undefined)).toEqual(valid);
+  },
+);
 
 test('the S3 object name of a backup contains its timestamp, and names in any other format are not recognized as backups', () => {
   const parts = { takenAt: '2026-01-02T03:04:05.000Z', revision: 42, node: 'etcd-1.a' };

@@ -56,11 +56,14 @@ test.for([
   [200, errorXml('InternalError'), 'serverError', 2],
   [200, '<html>Sign in</html>', 'badResponse', 1],
   [404, '<html>Not Found</html>', 'badResponse', 1],
-] as const)('an upload answered with HTTP %i and the body %s fails with the error kind %s after %i attempts', async ([status, text, kind, attempts]) => {
-  const { bucket, requests } = await serve((_, response) => response.writeHead(status).end(text));
-  await expect(bucket.put('key', body)).rejects.toMatchObject({ kind });
-  expect(requests).toHaveLength(attempts);
-});
+] as const)(
+  'an upload answered with HTTP %i and the body %s fails with the error kind %s after %i attempts',
+  async ([status, text, kind, attempts]) => {
+    const { bucket, requests } = await serve((_, response) => response.writeHead(status).end(text));
+    await expect(bucket.put('key', body)).rejects.toMatchObject({ kind });
+    expect(requests).toHaveLength(attempts);
+  },
+);
 
 test('a redirect is not followed', async () => {
   const other = await serve((_, response) => response.end());

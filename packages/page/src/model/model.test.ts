@@ -34,15 +34,18 @@ describe('the network diagram', () => {
     ['unknown', 'down', 'down'],
     ['down', 'down', 'down'],
     ['unknown', 'unknown', 'unknown'],
-  ] as const)('a connection between two nodes that is %s in one direction and %s in the other is drawn as %s', (there, back, kind) => {
-    const links: LiveLink[] = [
-      { from: 'etcd1', to: 'etcd2', state: there, text: '' },
-      { from: 'etcd2', to: 'etcd1', state: back, text: '' },
-    ];
-    const { edges } = networkOf({ ...healthy, links });
-    expect(edges.map((edge) => edge.kind)).toEqual([kind]);
-    if (kind === 'oneWay') expect(edges[0]!.from.node.name).toBe('etcd2');
-  });
+  ] as const)(
+    'a connection between two nodes that is %s in one direction and %s in the other is drawn as %s',
+    (there, back, kind) => {
+      const links: LiveLink[] = [
+        { from: 'etcd1', to: 'etcd2', state: there, text: '' },
+        { from: 'etcd2', to: 'etcd1', state: back, text: '' },
+      ];
+      const { edges } = networkOf({ ...healthy, links });
+      expect(edges.map((edge) => edge.kind)).toEqual([kind]);
+      if (kind === 'oneWay') expect(edges[0]!.from.node.name).toBe('etcd2');
+    },
+  );
 
   test('1 to 9 nodes stay apart and inside the canvas in every two-sided partition', () => {
     for (let count = 1; count <= 9; count += 1)

@@ -164,13 +164,16 @@ test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
       writeFileSync(unit.firstStartPermitFile, '');
     },
   ],
-])('after the agent has approved the WAL, if %s, the condition for starting etcd is %s', async (_what, expected, change) => {
-  const fixture = world();
-  await fixture.markDiskVerified();
-  await change(fixture);
-  expect((await startCondition(linuxFiles, fixture.unit, async () => bootId)).kind).toBe(expected);
-  expect(conditionBySystemd(fixture.unit)).toBe(expected);
-});
+])(
+  'after the agent has approved the WAL, if %s, the condition for starting etcd is %s',
+  async (_what, expected, change) => {
+    const fixture = world();
+    await fixture.markDiskVerified();
+    await change(fixture);
+    expect((await startCondition(linuxFiles, fixture.unit, async () => bootId)).kind).toBe(expected);
+    expect(conditionBySystemd(fixture.unit)).toBe(expected);
+  },
+);
 
 test("an operator can let systemd start etcd on a WAL that changed after the agent's check by writing an empty approval file", async () => {
   const { unit, wal, markDiskVerified } = world();

@@ -58,19 +58,22 @@ describe('the HMAC proof that a party knows the join token', () => {
   it.each([
     ['coordinator', coordinatorProof],
     ['agent', agentProof],
-  ] as const)('from the %s changes with the cluster name, the node name and the hash of the CA or public key', (_who, proof) => {
-    const inputs = fc.tuple(names, names, hashes);
-    fc.assert(
-      fc.property(inputs, inputs, (left, right) => {
-        const [a, b] = [left, right].map(([cluster, node, hash]) => proof(key, { cluster, node }, hash));
-        expect(proofsEqual(a!, b!)).toBe(left.join(' ') === right.join(' '));
-      }),
-    );
-    const own = proof(key, context, caHash);
-    expect(proofsEqual(own, proof(key, { ...context, node: 'etcd1' }, caHash))).toBe(false);
-    expect(proofsEqual(own, proof(key, { ...context, cluster: 'test' }, caHash))).toBe(false);
-    expect(proofsEqual(own, proof(key, context, publicKeyHash))).toBe(false);
-  });
+  ] as const)(
+    'from the %s changes with the cluster name, the node name and the hash of the CA or public key',
+    (_who, proof) => {
+      const inputs = fc.tuple(names, names, hashes);
+      fc.assert(
+        fc.property(inputs, inputs, (left, right) => {
+          const [a, b] = [left, right].map(([cluster, node, hash]) => proof(key, { cluster, node }, hash));
+          expect(proofsEqual(a!, b!)).toBe(left.join(' ') === right.join(' '));
+        }),
+      );
+      const own = proof(key, context, caHash);
+      expect(proofsEqual(own, proof(key, { ...context, node: 'etcd1' }, caHash))).toBe(false);
+      expect(proofsEqual(own, proof(key, { ...context, cluster: 'test' }, caHash))).toBe(false);
+      expect(proofsEqual(own, proof(key, context, publicKeyHash))).toBe(false);
+    },
+  );
 
   it('distinguishes cluster and node names that concatenate to the same text', () => {
     const left = coordinatorProof(key, { cluster: 'ab', node: 'c' }, caHash);

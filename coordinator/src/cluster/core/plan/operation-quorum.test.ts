@@ -18,9 +18,12 @@ test.each([
   [5, 4, 1],
   [5, 3, 0],
   [5, 2, 0],
-])('in a cluster of %i nodes, a restore on %i of them can continue after losing %i', (all, participating, expected) => {
-  expect(dispensable(all, participating)).toBe(expected);
-});
+])(
+  'in a cluster of %i nodes, a restore on %i of them can continue after losing %i',
+  (all, participating, expected) => {
+    expect(dispensable(all, participating)).toBe(expected);
+  },
+);
 
 test('removed nodes do not count toward the majority', () => {
   expect(dispensable(5, 3, { unwanted: ['etcd3', 'etcd4'] })).toBe(1);

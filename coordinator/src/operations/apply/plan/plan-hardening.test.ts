@@ -28,9 +28,12 @@ describe('phasing out the certificates and CAs kept from an adopted cluster', ()
     [all, { trustClientCa: true }, true, ['peer']],
     [all, null, true, ['etcd', 'peer']],
     [{ trustClientCa: true }, undefined, false, ['etcd']],
-  ])('plans the certificate replacements and CA removals for a settings change from %j to %j', (before, after, replacesCertificates, drops) => {
-    expect(plan(before, after)).toEqual({ nodes, replacesCertificates, drops });
-  });
+  ])(
+    'plans the certificate replacements and CA removals for a settings change from %j to %j',
+    (before, after, replacesCertificates, drops) => {
+      expect(plan(before, after)).toEqual({ nodes, replacesCertificates, drops });
+    },
+  );
 
   it.each([
     [all, { keepCertificates: true, trustClientCa: true }],

@@ -42,14 +42,17 @@ it.each([
   [5, '3.4.25', true],
   [5, '3.5.7', false],
   [5, '3.5.8', true],
-])('serving http and https on one port with agent feature level %d and etcd %s is accepted: %s', (level, version, isAccepted) => {
-  const live = { levels: new Map([['a', level]]), state: { members: [{ version }] } as never };
-  const check = () =>
-    checkPlaintext(nodesOf(''), nodesOf('plaintext: { listenClient: [address] }'), live, false);
-  if (isAccepted) check();
-  else
-    expect(check).toThrow(expect.objectContaining({ parts: expect.objectContaining({ exit: 'refused' }) }));
-});
+])(
+  'serving http and https on one port with agent feature level %d and etcd %s is accepted: %s',
+  (level, version, isAccepted) => {
+    const live = { levels: new Map([['a', level]]), state: { members: [{ version }] } as never };
+    const check = () =>
+      checkPlaintext(nodesOf(''), nodesOf('plaintext: { listenClient: [address] }'), live, false);
+    if (isAccepted) check();
+    else
+      expect(check).toThrow(expect.objectContaining({ parts: expect.objectContaining({ exit: 'refused' }) }));
+  },
+);
 
 it('closing an advertised http port requires --disconnect-clients, even if no application is connected', () => {
   const live = { levels: new Map([['a', 5]]), state: { members: [{ version: '3.5.30' }] } as never };

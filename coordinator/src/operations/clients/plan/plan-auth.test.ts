@@ -57,10 +57,13 @@ it.each([
   ['3.5.36', '3.5.37'],
   ['3.6.17', '3.6.18'],
   ['3.7.4', '3.7.5'],
-])('enabling authentication warns about flawed permission checks in etcd %s, but not in the fixed release %s', (version, fixed) => {
-  expect(planEnable(facts({}, version)).warnings).toEqual([expect.stringContaining(fixed)]);
-  expect(planEnable(facts({}, fixed)).warnings).toEqual([]);
-});
+])(
+  'enabling authentication warns about flawed permission checks in etcd %s, but not in the fixed release %s',
+  (version, fixed) => {
+    expect(planEnable(facts({}, version)).warnings).toEqual([expect.stringContaining(fixed)]);
+    expect(planEnable(facts({}, fixed)).warnings).toEqual([]);
+  },
+);
 
 it('enabling authentication warns about the v2 API, and that an operator-supplied CA could issue a certificate for root', () => {
   expect(planEnable(facts({}, '3.3.25')).warnings.join()).toContain('v2 API');
@@ -76,8 +79,11 @@ it('refuses to enable authentication if an agent has no client certificate', () 
   expect(refusal(facts({ agents }))?.next).toContain('certs renew');
 });
 
-it.each([true, false])('if authentication is already as requested (enabled: %s), the plan is empty unless a restore left the setting unconfirmed', (enabled) => {
-  const plan = enabled ? planEnable : planDisable;
-  const same = facts({ access: { ...access, enabled } });
-  expect([plan(same).steps, plan({ ...same, unconfirmed: true }).steps]).toEqual([[], ['confirm']]);
-});
+it.each([true, false])(
+  'if authentication is already as requested (enabled: %s), the plan is empty unless a restore left the setting unconfirmed',
+  (enabled) => {
+    const plan = enabled ? planEnable : planDisable;
+    const same = facts({ access: { ...access, enabled } });
+    expect([plan(same).steps, plan({ ...same, unconfirmed: true }).steps]).toEqual([[], ['confirm']]);
+  },
+);

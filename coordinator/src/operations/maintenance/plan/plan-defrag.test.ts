@@ -21,6 +21,9 @@ it('defragmenting the cluster while a member is down requires --yes, and then sk
   expect(plan([], true)).toEqual({ nodes: ['n0', 'n2'], skipped: ['n1'] });
 });
 
-it.each([true, false])('defragmenting an explicitly named member that is down is refused without suggesting --yes (--yes given: %s)', (yes) => {
-  expect(() => plan(['n1', 'n2'], yes)).toThrow(refusal(refusals.onlyWhenHealthy()));
-});
+it.each([true, false])(
+  'defragmenting an explicitly named member that is down is refused without suggesting --yes (--yes given: %s)',
+  (yes) => {
+    expect(() => plan(['n1', 'n2'], yes)).toThrow(refusal(refusals.onlyWhenHealthy()));
+  },
+);

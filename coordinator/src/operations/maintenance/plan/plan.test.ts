@@ -124,9 +124,12 @@ it.each([
   ['3.4.23', false, 0],
   ['3.3.25', false, 0],
   ['what', false, 1],
-])('the version check for defragmenting etcd %s (force: %s) finds %d reasons to refuse', (version, force, count) => {
-  expect(versionBlockers([member('etcd1', { version })], force)).toHaveLength(count);
-});
+])(
+  'the version check for defragmenting etcd %s (force: %s) finds %d reasons to refuse',
+  (version, force, count) => {
+    expect(versionBlockers([member('etcd1', { version })], force)).toHaveLength(count);
+  },
+);
 
 it('defragmentation needs disk space for the data in use, or for the whole file if that is unknown', () => {
   expect(freeSpaceBlocker(three[0]!, 110 * mebibyte)).toBeUndefined();
@@ -140,9 +143,12 @@ it.each<[string, Partial<MemberState>, number]>([
   ['is nearly full', { fileBytes: 1950 * mebibyte }, 1],
   ['does not report its quota', { quotaBytes: undefined }, 1],
   ['does not respond', { answers: false }, 1],
-])('disarming NOSPACE requires a member to be known to have space: a member that %s (case %#)', (_name, change, count) => {
-  expect(noSpaceReasons([three[0]!, member('etcd1', change)])).toHaveLength(count);
-});
+])(
+  'disarming NOSPACE requires a member to be known to have space: a member that %s (case %#)',
+  (_name, change, count) => {
+    expect(noSpaceReasons([three[0]!, member('etcd1', change)])).toHaveLength(count);
+  },
+);
 
 it('NOSPACE can be disarmed with a member down, but not while a member that responds is full', () => {
   const down = member('etcd2', { answers: false });
@@ -155,10 +161,13 @@ it.each<[string, number[], number, string[], RegExp]>([
   ['a member has returned with a full file', [100, 100, 2000], 2048, [], /^coordinator defrag etcd2$/],
   ['defragmentation did not help', [2000, 2000, 2000], 2048, ['etcd0'], /^coordinator quota set 4GiB /],
   ['a member has missed a larger quota', [100, 100, 2000], 4096, [], /^coordinator quota set 4294967296$/],
-])('the advice for a NOSPACE alarm names the right command if %s', (_name, files, quota, defragmented, next) => {
-  const members = files.map((size, at) => member(`etcd${at}`, { fileBytes: size * mebibyte }));
-  expect(noSpaceRemedy(members, quota * mebibyte, defragmented)?.next).toMatch(next);
-});
+])(
+  'the advice for a NOSPACE alarm names the right command if %s',
+  (_name, files, quota, defragmented, next) => {
+    const members = files.map((size, at) => member(`etcd${at}`, { fileBytes: size * mebibyte }));
+    expect(noSpaceRemedy(members, quota * mebibyte, defragmented)?.next).toMatch(next);
+  },
+);
 
 it('the NOSPACE check uses the configured or default quota if etcd is too old to report it', () => {
   const old = (fileBytes: number) => [

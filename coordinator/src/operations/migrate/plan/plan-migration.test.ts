@@ -52,12 +52,15 @@ it.each([
   ['root lacks its role', [], '3.5.16', []],
   ['an agent has no client certificate', ['root'], '3.5.16', ['etcd1']],
   ["the target's etcd diverges with it", ['root'], '3.5.5', []],
-])('migrating a cluster with authentication enabled is refused if %s', (_situation, roles, text, withoutCertificate) => {
-  const check = (enabled: boolean) => () =>
-    requireAccess({ enabled, users: [{ name: 'root', roles }] }, version(text), withoutCertificate);
-  expect(check(true)).toThrow(refused);
-  expect(check(false)).not.toThrow();
-});
+])(
+  'migrating a cluster with authentication enabled is refused if %s',
+  (_situation, roles, text, withoutCertificate) => {
+    const check = (enabled: boolean) => () =>
+      requireAccess({ enabled, users: [{ name: 'root', roles }] }, version(text), withoutCertificate);
+    expect(check(true)).toThrow(refused);
+    expect(check(false)).not.toThrow();
+  },
+);
 
 it('v2 keys and an unreadable v2 store cause a warning', () => {
   expect(([0, 3, 'unknown'] as const).map((v2Keys) => v2Warnings({ v2Keys }).length)).toEqual([0, 1, 1]);

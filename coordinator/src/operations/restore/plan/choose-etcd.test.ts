@@ -12,11 +12,14 @@ it.each([
   [['3.5.30', '3.4.23'], '3.5.30', '3.4.23', false],
   [['3.4.23', '3.4.23'], '3.6.17', '3.4.23', false],
   [['3.4.23', '3.4.23'], '3.4.23', '3.4.23', false],
-])('with etcd %j installed and %s named in the topology, a restore uses etcd %s', (versions, named, expected, switches) => {
-  const installed = versions.map((text, at) => ({ node: `n${at}`, ...binary(text) }));
-  const { version, change } = chooseEtcd(installed, binary(named), binary('3.3.25').version);
-  expect(version.text).toBe(expected);
-  expect(change?.from.nodes.map(({ program }) => program)).toEqual(
-    switches ? installed.map(({ program }) => program) : undefined,
-  );
-});
+])(
+  'with etcd %j installed and %s named in the topology, a restore uses etcd %s',
+  (versions, named, expected, switches) => {
+    const installed = versions.map((text, at) => ({ node: `n${at}`, ...binary(text) }));
+    const { version, change } = chooseEtcd(installed, binary(named), binary('3.3.25').version);
+    expect(version.text).toBe(expected);
+    expect(change?.from.nodes.map(({ program }) => program)).toEqual(
+      switches ? installed.map(({ program }) => program) : undefined,
+    );
+  },
+);

@@ -38,7 +38,9 @@ it.each([
   ['abcdef', 'usage'],
   ['faca', 'usage'],
   ['', 'usage'],
-])('revoking by the name or serial number %j yields the serial numbers or error %j', (which, expected) => expect(plan(which)).toEqual(expected));
+])('revoking by the name or serial number %j yields the serial numbers or error %j', (which, expected) =>
+  expect(plan(which)).toEqual(expected),
+);
 
 it('refuses to revoke a serial number that the cluster or another application still needs', () => {
   expect(plan('operator', { needed: ['1000'] })).toBe('refused');

@@ -19,11 +19,14 @@ it.each([
   ['a member that started after the read', false, {}, { healthy: false }, false],
   ['a member that caught up during the read', false, {}, { appliedIndex: '10' }, false],
   ['an election during the read', false, { isLeader: false }, {}, false],
-])('a cluster observation with %s is consistent enough to plan restarts from: %s', (_, expected, leader, follower, isDown) => {
-  const members = [
-    { ...member, isLeader: true, ...leader },
-    { ...member, node: 'b', ...follower },
-  ];
-  const agents = new Map([['b', { ...agent, isDown }]]);
-  expect(isSettled({ state: { members, listed: [], alarms: [] }, agents })).toBe(expected);
-});
+])(
+  'a cluster observation with %s is consistent enough to plan restarts from: %s',
+  (_, expected, leader, follower, isDown) => {
+    const members = [
+      { ...member, isLeader: true, ...leader },
+      { ...member, node: 'b', ...follower },
+    ];
+    const agents = new Map([['b', { ...agent, isDown }]]);
+    expect(isSettled({ state: { members, listed: [], alarms: [] }, agents })).toBe(expected);
+  },
+);

@@ -11,10 +11,13 @@ test.each([
   [3, [1]],
   [4, []],
   [5, []],
-])('with five daily downloads, --keep %i deletes those of days %j, but never the one just verified or a newer one', (keep, days) => {
-  const names = [3, 5, 1, 4, 2].map((day) => fetched(day));
-  expect(fetchedToPrune(names, ours, fetched(4), keep)).toEqual(days.map((day) => fetched(day)));
-});
+])(
+  'with five daily downloads, --keep %i deletes those of days %j, but never the one just verified or a newer one',
+  (keep, days) => {
+    const names = [3, 5, 1, 4, 2].map((day) => fetched(day));
+    expect(fetchedToPrune(names, ours, fetched(4), keep)).toEqual(days.map((day) => fetched(day)));
+  },
+);
 
 test('pruning downloaded snapshots keeps manual snapshots, renamed copies and files of another cluster with the same name', () => {
   const others = [saved(1), fetched(1, theirs), `keep-${fetched(1)}`, `${fetched(1)}.damaged-1`, 'notes'];

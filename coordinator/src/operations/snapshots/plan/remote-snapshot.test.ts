@@ -28,7 +28,10 @@ test.each([
   ['prod', undefined, false],
   ['prod', 'unknown', true],
   ['test', 'current', true],
-])("a snapshot with the cluster name %s and incarnation ID \"%s\" is treated as another cluster's: %s", (cluster, incarnationId, other) => {
-  const ours = { name: 'prod', incarnationIds: ['current', 'before a restore'] };
-  expect(isFromOtherCluster({ cluster, incarnationId }, ours)).toBe(other);
-});
+])(
+  'a snapshot with the cluster name %s and incarnation ID "%s" is treated as another cluster\'s: %s',
+  (cluster, incarnationId, other) => {
+    const ours = { name: 'prod', incarnationIds: ['current', 'before a restore'] };
+    expect(isFromOtherCluster({ cluster, incarnationId }, ours)).toBe(other);
+  },
+);

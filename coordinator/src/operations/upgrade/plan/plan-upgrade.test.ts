@@ -117,9 +117,12 @@ it.each<[string, string, string, Partial<MemberFacts>?]>([
   ['3.5.36', '3.6.17', 'database is wrong', stored(listed.map((row) => ({ ...row, role: 'learner' })))],
   ['3.5.36', '3.6.17', 'database is wrong', stored(listed.map((row) => ({ ...row, peerURLs: ['old'] })))],
   ['3.5.36', '3.6.17', 'database is wrong', stored([...listed, { ...listed[0], id: 'ff' }])],
-])('changing etcd from %s to %s is refused with a message that contains "%s"', (from, to, why, change = {}) => {
-  expect(refusal(cluster(from, to, change))).toContain(why);
-});
+])(
+  'changing etcd from %s to %s is refused with a message that contains "%s"',
+  (from, to, why, change = {}) => {
+    expect(refusal(cluster(from, to, change))).toContain(why);
+  },
+);
 
 it('refuses a canary that is not a member', () => {
   expect(() => planUpgrade(cluster('3.5.16', '3.5.36'), { node: 'n9', soakMs: 0 })).toThrow(
@@ -139,10 +142,13 @@ it.each([
   expect(steps.join().includes('IRREVERSIBLE')).toBe(marked);
 });
 
-it.each([3, null])('an upgrade to etcd 3.6 first shortens raft logs that may contain v2 requests (count: %s)', (v2Requests) => {
-  expect(kinds(cluster('3.5.36', '3.6.17', { v2Requests }))).toContain('shortenLogs');
-  expect(kinds(cluster('3.6.17', '3.7.4', { v2Requests }))).not.toContain('shortenLogs');
-});
+it.each([3, null])(
+  'an upgrade to etcd 3.6 first shortens raft logs that may contain v2 requests (count: %s)',
+  (v2Requests) => {
+    expect(kinds(cluster('3.5.36', '3.6.17', { v2Requests }))).toContain('shortenLogs');
+    expect(kinds(cluster('3.6.17', '3.7.4', { v2Requests }))).not.toContain('shortenLogs');
+  },
+);
 
 it('an upgrade is refused for an option that the new etcd has renamed only if an agent is too old to translate it', () => {
   const facts = {
@@ -167,10 +173,13 @@ describe('upgrading etcd from 3.4 to 3.5', () => {
     expect(kinds(cluster('3.5.4', '3.5.5'))).toContain('restart');
   });
 
-  it.each([true, undefined])('cannot begin if authentication is enabled or unknown (%s), but can continue once a member is upgraded', (authEnabled) => {
-    expect(refusal({ ...cluster('3.4.23', '3.5.36'), authEnabled })).toContain('auth disable');
-    expect(kinds({ ...cluster('3.5.36 3.4.23 3.4.23', '3.5.36'), authEnabled })).toContain('restart');
-  });
+  it.each([true, undefined])(
+    'cannot begin if authentication is enabled or unknown (%s), but can continue once a member is upgraded',
+    (authEnabled) => {
+      expect(refusal({ ...cluster('3.4.23', '3.5.36'), authEnabled })).toContain('auth disable');
+      expect(kinds({ ...cluster('3.5.36 3.4.23 3.4.23', '3.5.36'), authEnabled })).toContain('restart');
+    },
+  );
 
   it('without a quorum, starts the members that are down on the new version, unless their agents are too old', () => {
     const facts = cluster('3.5.36 3.4.23! 3.4.23!', '3.5.36');
