@@ -31,7 +31,8 @@ await hostSuite(
     });
   },
   defineTests,
-  { equip: () => fromPackage },
+  // Debian 13 has etcd 3.5.16, on which a peer address cannot be changed.
+  { equip: () => fromPackage, release: 'bookworm' },
 );
 
 function defineTests(lab: Lab): void {
@@ -149,10 +150,7 @@ function defineTests(lab: Lab): void {
 
     for (const host of lab.hosts) setHostRecords(host, records);
     await until('no agent is waiting', 60_000, async () => {
-      // After a repair, etcd 3.5.16 has a permanent notice about its member list.
-      const waiting = (await healStatus(lab))
-        .flatMap((each) => each.waiting)
-        .filter(({ rule }) => rule !== 'memberRows');
+      const waiting = (await healStatus(lab)).flatMap((each) => each.waiting);
       return waiting.length === 0 ? { value: true } : { notYet: JSON.stringify(waiting) };
     });
     expect(await waitForHealthyCluster(lab)).toEqual(ids);
