@@ -214,6 +214,28 @@ test('metrics certificates and a webhook from an earlier release (storage format
   expect(stdout).toContain('rotated: kept 200, previous 401\n');
 });
 
+test('data in on-disk format 9 opens after a restore, keeps its snapshot history, and the restore can be undone', () => {
+  const stdout = runFixture(
+    9,
+    '3.5.30',
+    `
+    keys() (eval "$(coordinator env)"; "$ETCDCTL" get key/ --prefix --print-value-only | xargs)
+    echo "keys: $(keys)"
+    coordinator audit list
+    coordinator --state imported state import state.sealed --passphrase-file passphrase
+    grep emergencyRetention imported/cluster.yaml
+    coordinator snapshot verify snapshot.db
+    history=playground/etcd0/agent/snapshot-history.json
+    tar -xOzf "$ARCHIVE" --wildcards "*/$history" | cmp - $history
+    coordinator restore undo --yes --confirm playground
+    echo "undone: $(keys)"
+  `,
+  );
+  expect(stdout).toContain('keys: value-1 value-2 value-3\n');
+  expect(stdout).toContain('emergencyRetention: auto');
+  expect(stdout).toContain('undone: value-1 value-2 value-3 lost-by-the-restore\n');
+});
+
 /** For fixtures 2 and 4. etcd uses the real clock, and its certificates last until 2116. */
 function dayAfterFixture() {
   return skewedClockEnv(`${Math.round((Date.parse('2020-01-02T00:00:00Z') - Date.now()) / 1_000)}s`);
