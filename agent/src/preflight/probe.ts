@@ -39,7 +39,11 @@ export function probeAll(
 }
 
 /** Connects with mutual TLS, as agents do in normal operation. */
-async function probeAgent(identity: StoredIdentity, target: ProbeTarget): Promise<Outcome> {
+async function probeAgent(
+  identity: StoredIdentity,
+  target: ProbeTarget,
+  msMax = probeMsMax,
+): Promise<Outcome> {
   try {
     const channel = await dialLink({
       ...target.endpoint,
@@ -59,12 +63,19 @@ async function probeAgent(identity: StoredIdentity, target: ProbeTarget): Promis
             : `the agent at that address is ${found?.name ?? 'unidentified'}, not ${target.node}`;
         },
       },
-      limits: { ...limits, handshakeMsMax: probeMsMax },
+      limits: { ...limits, handshakeMsMax: msMax },
     });
-    const answer = await rpcClient<AgentMethods>(channel, agentMethods).call('peer.whoami', {}, probeMsMax);
+    const answer = await rpcClient<AgentMethods>(channel, agentMethods).call(
+      'peer.whoami',
+      {},
+      limits.handshakeMsMax,
+    );
     channel.close(closeCodes.normal, '');
     return { kind: 'reached', sourceAddress: answer.sourceAddress };
   } catch (error) {
+    // The port is open, so the host may only be busy: every node probes every other node at the same moment.
+    if (error instanceof DialError && error.stage === 'stalled' && msMax === probeMsMax)
+      return probeAgent(identity, target, limits.handshakeMsMax);
     const why = error instanceof DialError ? `${error.stage}: ${error.message}` : (error as Error).message;
     return { kind: 'failed', why };
   }
