@@ -34,7 +34,7 @@ function fetchByTimer(lab: Lab): void {
     });
   const fetched = () => host.must('find', directory, '-type', 'f');
 
-  test('the packages create a cluster with a snapshot schedule', async () => {
+  test('the packaged coordinator bootstraps a cluster that takes scheduled snapshots', async () => {
     await equipOperator(lab, host);
     host.write(
       '/root/cluster.yaml',

@@ -73,7 +73,7 @@ function defineTests(lab: Lab): void {
     }
   });
 
-  test('the first host gets the packages and ssh access to all hosts', async () => {
+  test('setup: the packages are copied to the coordinator host, which gets ssh access to every node', async () => {
     await equipOperator(lab, first);
   });
 

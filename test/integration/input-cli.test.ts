@@ -369,7 +369,7 @@ describe('the CA files in the state directory', () => {
     );
   });
 
-  it('commands work again after the original files are restored', async () => {
+  it('if damaged files are replaced with the originals, commands work again', async () => {
     expect((await token()).code).toBe(0);
   });
 });

@@ -94,7 +94,7 @@ describe.runIf(unavailable === undefined)('the web status page with a real clust
     await showsHealthy();
   });
 
-  test('draws a partition', async () => {
+  test('marks the links of a network-partitioned node as down, and advises checking its network', async () => {
     const [node] = (await world.followers()) as [TestNode];
     partitions.isolate(node);
     await shows('#network', 'Partitioned: 2 + 1');

@@ -89,7 +89,7 @@ describe("a member's raft term and index, which the agent records to detect a ro
     expect(observationHistory.positions()).toEqual([{ memberId, term: '2', index: '50' }]);
   });
 
-  it('are not recorded based on an overlapping poll whose read started before they were seen', () => {
+  it('are not recorded from a poll whose disk read is older than the term and index', () => {
     const observationHistory = new ObservationHistory([]);
     addObservation(observationHistory, observation(5), 1_000);
     observationHistory.add(observation(5), 2_000, 900);

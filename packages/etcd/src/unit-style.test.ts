@@ -106,7 +106,7 @@ describe("a distribution's etcd unit", () => {
     expect(classifyUnit(unit, '').style).toBe('configFile');
   });
 
-  it('is classified from the output of systemctl show', () => {
+  it('is classified by whether its ExecStart= passes etcd flags or relies on the environment', () => {
     const shown = (argv: string) =>
       `{ path=/usr/bin/etcd ; argv[]=${argv} ; ignore_errors=no ; start_time=[n/a] ; stop_time=[n/a] ; pid=0 }`;
     const unit = (argv: string) => ({ execStart: [shown(argv)], environment: {}, environmentFiles: [] });

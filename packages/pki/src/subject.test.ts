@@ -6,7 +6,7 @@ const good = {
   names: [{ C: 'CN', ST: 'Beijing', L: 'Beijing', O: 'etcd', OU: 'etcd Security' }],
 };
 
-describe('a subject', () => {
+describe('an X.509 subject', () => {
   test('with typical fields is valid, and so is one with empty fields, as in cfssl', () => {
     expect(subjectProblems(good)).toEqual([]);
     expect(subjectProblems({ CN: 'x', names: [{ C: '', O: '' }, {}] })).toEqual([]);
@@ -42,7 +42,7 @@ describe('a subject', () => {
     [{ CN: 'a'.repeat(65), names: [] }, 'CN', 'limit is 64'],
     [{ CN: 'a', names: [{ C: 'China' }] }, 'names[0].C', 'two-letter'],
     [{ CN: 'a', names: [{ OU: 'u'.repeat(65) }] }, 'names[0].OU', 'limit is 64'],
-  ])('%j is rejected', (subject, path, why) => {
+  ])('%j is rejected with the invalid field and the reason', (subject, path, why) => {
     expect(subjectProblems(subject)).toEqual([{ path, message: expect.stringContaining(why) }]);
   });
 });

@@ -366,7 +366,7 @@ describe('an etcd that keeps crashing for a reason unrelated to its data', () =>
     expect(waitOf(crashing({ crashes }))).toMatchObject({ cause: 'program' });
   });
 
-  it('is not reported once it stays up, after a single unrecognized exit, or if its data is corrupt', () => {
+  it('is reported only while it crashes repeatedly and no data damage explains the crashes', () => {
     const runs = { ...observed().service, kind: 'active', upMs: 13_000 } as const;
     expect(waitOf(crashing({ service: runs, own: { kind: 'silent', why: 'no leader' } }))).toBeUndefined();
     const once = { inARow: 1, notStarted: undefined, againInMs: 100 };

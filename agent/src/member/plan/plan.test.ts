@@ -131,7 +131,7 @@ describe("the steps that follow etcd's first start, for every possible local sta
     ).toEqual([]);
   });
 
-  it('the data directory is recorded as in use, then etcd.conf is set to "existing", then the permit to start empty is removed', () => {
+  it('the data directory is recorded as in use, then the initial cluster state becomes "existing", then starts on an empty directory are blocked', () => {
     const order = ['recordBegun', 'flipConf', 'removePermit'];
     expect(
       violations((_local, decided) => {

@@ -50,7 +50,7 @@ async function after(answers: readonly (HealStatus | undefined)[], timeoutMs = 6
   return { end, notes, seconds: nowMs / 1_000 };
 }
 
-describe('following a repair', () => {
+describe('a command that waits for a member repair to finish', () => {
   it('returns the old and new member IDs once the member is healthy', async () => {
     const { end } = await after([status(), status({ repair }), status({ repair }), finished()]);
     expect(end).toEqual({ kind: 'healthy', oldMemberId, newMemberId });

@@ -17,7 +17,7 @@ const connection = (local: string, address: string, port: number, isShared = fal
   isShared,
 });
 
-it('lists only the clients of the http listeners that the change would close', () => {
+it('when apply closes http listeners, it reports only the clients that are connected to those listeners', () => {
   const incoming = [connection('10.0.0.1', '10.0.0.9', 1), connection('127.0.0.1', '127.0.0.1', 2)];
   const users = (etcd: string) =>
     plaintextUsers([[{ node: 'a', incoming, own: [] }]], nodesOf(etcd)).map(({ address }) => address);
