@@ -13,6 +13,8 @@ import { copyToHost, etcdctl, mustEtcdctl } from './layouts/layout.js';
 import * as scenario from './layouts/scenario.js';
 
 await hostSuite(withoutAgent, adoptDebian, {
+  // Debian 13 has etcd 3.5.16, whose peer URLs cannot be switched to https.
+  release: 'bookworm',
   equip: (name) => (name === 'etcd0' ? { ...fromCheckout, layers: ['patroni'] } : fromCheckout),
 });
 

@@ -17,6 +17,8 @@ import { sql, startPatroni, ttlSeconds } from './lab/patroni.js';
 const password = 'not-a-secret';
 
 await hostSuite(() => {}, defineTests, {
+  // The Patroni of Debian 13 does not start if it has credentials while authentication is disabled.
+  release: 'bookworm',
   equip: (name) =>
     name === 'etcd0' ? { ...fromPackage, layers: [...fromPackage.layers, 'patroni'] } : fromPackage,
 });
