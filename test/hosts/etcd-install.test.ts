@@ -37,19 +37,24 @@ const etcds = '/usr/local/lib/etcd-agent/etcd';
 const slowHook = '/etc/apt/apt.conf.d/99-slow';
 const record = '/var/lib/etcd-agent/package-install.json';
 
-await hostSuite((host) => {
-  withoutEtcd(host);
-  host.write('/etc/apt/sources.list', '');
-  host.write('/etc/systemd/system/etcd-agent.service', agentUnit);
-  // A persistent journal shows what ran before a power cut.
-  mkdirSync(host.path('/var/log/journal'), { recursive: true });
-  if (host.name === 'etcd0') {
-    useLocalRepository(host, etcdPackages());
-    leaveUnitEnabled(host);
-  }
-  if (host.name === 'etcd1') host.write('/etc/systemd/system/etcd.service', oldUnit);
-  if (host.name === 'etcd2') host.write('/etc/systemd/system/etcd.service', centosUnit);
-}, defineTests);
+await hostSuite(
+  (host) => {
+    withoutEtcd(host);
+    host.write('/etc/apt/sources.list', '');
+    host.write('/etc/systemd/system/etcd-agent.service', agentUnit);
+    // A persistent journal shows what ran before a power cut.
+    mkdirSync(host.path('/var/log/journal'), { recursive: true });
+    if (host.name === 'etcd0') {
+      useLocalRepository(host, etcdPackages());
+      leaveUnitEnabled(host);
+    }
+    if (host.name === 'etcd1') host.write('/etc/systemd/system/etcd.service', oldUnit);
+    if (host.name === 'etcd2') host.write('/etc/systemd/system/etcd.service', centosUnit);
+  },
+  defineTests,
+  // The local repository has the packages of Debian 12.
+  { release: 'bookworm' },
+);
 
 function defineTests(lab: Lab): void {
   const [etcd0, etcd1, etcd2] = [lab.host('etcd0'), lab.host('etcd1'), lab.host('etcd2')];

@@ -40,7 +40,8 @@ await hostSuite(
     if (host.name === 'etcd2') asEl8(host);
   },
   defineTests,
-  { equip: (name) => equipment[name] ?? fromPackage },
+  // The hosts must have the same etcd version as the repository that these tests publish.
+  { equip: (name) => equipment[name] ?? fromPackage, release: 'bookworm' },
 );
 
 function defineTests(lab: Lab): void {

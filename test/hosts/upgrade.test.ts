@@ -27,7 +27,7 @@ await hostSuite(
   (host) =>
     copyFileSync(join(checkout, '.cache', 'etcd', '3.4.23', 'etcdctl'), host.path('/usr/bin/etcdctl')),
   defineTests,
-  { equip: () => fromPackage },
+  { equip: () => fromPackage, release: 'bookworm' },
 );
 
 interface Agent {
