@@ -7,10 +7,10 @@ import { type Backend, BoltError, readBackend } from '@etcd-agent/etcd';
 import type { AgentHost } from '../host/agent-host.js';
 
 /**
- * Maximum number of read attempts. A read rarely overlaps a commit: it takes about 1 ms, and etcd commits at most once
- * every 100 ms.
+ * Maximum numbers of read attempts. A read takes about 1 ms, and etcd commits every 100 ms. On an overloaded host, a
+ * read can take longer than that, so a caller that will not poll again needs many more attempts.
  */
-const triesMax = 5;
+export const readAttempts = { polled: 5, once: 60 } as const;
 const againMs = 30;
 
 export function databaseOf(dataDir: string): string {
@@ -24,6 +24,7 @@ export function databaseOf(dataDir: string): string {
 export async function readDatabase(
   { files, clock }: Pick<AgentHost, 'files' | 'clock'>,
   dataDir: string,
+  triesMax: number = readAttempts.polled,
 ): Promise<Backend> {
   const path = databaseOf(dataDir);
   for (let tries = 1; ; tries += 1) {

@@ -13,7 +13,7 @@ import { clientConnections } from '../member/client-connections.js';
 import { etcdProgram } from '../member/etcd-program.js';
 import { optionProblems } from '../member/option-problems.js';
 import { ownEndpoint } from '../member/own-endpoint.js';
-import { readDatabase } from '../member/read-database.js';
+import { readAttempts, readDatabase } from '../member/read-database.js';
 import type { CallContext } from './call-context.js';
 import { guardedDefrag } from './guarded-defrag.js';
 import { guardedRestart, noSpec } from './guarded-restart.js';
@@ -59,7 +59,7 @@ export const maintenanceHandlers: Handlers<MaintenanceMethods, CallContext> = {
     const spec = await healer.spec();
     if (spec === undefined) throw noSpec();
     try {
-      const { members } = await readDatabase(host, spec.etcd.dataDir);
+      const { members } = await readDatabase(host, spec.etcd.dataDir, readAttempts.once);
       return { members: members.map(({ id, role, peerURLs }) => ({ id, role, peerURLs: [...peerURLs] })) };
     } catch (error) {
       if (error instanceof BoltError) throw new Fault('failed', error.message);
