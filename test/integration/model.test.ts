@@ -88,6 +88,8 @@ async function randomSteps(version: EtcdVersion, seed: string, count: number): P
   const runner = new StepRunner(simulated(version, seed));
   const nodes = [...first, ...spares];
   const running = new Set(first);
+  // Whether a wiped member can start under its old ID depends on which member led, and real etcd elects at random.
+  const wiped = new Set<string>();
   const shown: [Step, string][] = [];
   const run = async (step: Step) => {
     const result = await runner.run(step);
@@ -108,8 +110,9 @@ async function randomSteps(version: EtcdVersion, seed: string, count: number): P
       await run({ kind: 'wait', ms: settledMs });
     } else if (draw <= 3) {
       const role = learners && chance.happens(0.6) ? 'learner' : 'voter';
-      if ((await run({ kind: 'add', through, node, role })) === 'ok')
-        await run({ kind: 'wait', ms: appliedMs });
+      if ((await run({ kind: 'add', through, node, role })) !== 'ok') continue;
+      wiped.delete(node);
+      await run({ kind: 'wait', ms: appliedMs });
     } else if (draw === 4) {
       if ((await run({ kind: 'remove', through, node })) !== 'ok') continue;
       // Wait until a running member has learned of its removal and, if it was the leader, a new one is elected.
@@ -120,10 +123,11 @@ async function randomSteps(version: EtcdVersion, seed: string, count: number): P
       if ((await run({ kind: 'promote', through, node })) === 'ok')
         await run({ kind: 'wait', ms: appliedMs });
     } else if (draw <= 7 && !running.has(node)) {
+      if (wiped.has(node)) continue;
       if ((await run({ kind: 'start', node })) === 'serving') running.add(node);
       else await run({ kind: 'kill', node });
     } else if (draw === 8 && running.size > 2 && running.has(node)) {
-      await run({ kind: chance.happens(0.5) ? 'kill' : 'wipe', node });
+      if ((await run({ kind: chance.happens(0.5) ? 'kill' : 'wipe', node })) === 'wiped') wiped.add(node);
       running.delete(node);
       await run({ kind: 'wait', ms: electionMs });
     } else if (draw === 9) {
