@@ -261,9 +261,9 @@ describe('playground break', () => {
     expect(report.story.length).toBeGreaterThan(4);
   });
 
-  test('--corrupt: etcd rejects its WAL, and the member is replaced', async () => {
+  test('--corrupt: the agent finds the damaged WAL record and replaces the member', async () => {
     const outcome = await breakIt('follower', '--corrupt', '-o', 'json');
-    expectExit(outcome, 0, 'corruption error (walCrc)');
+    expectExit(outcome, 0, /replacing the member: its WAL is damaged/);
     const { memberBefore, memberAfter } = JSON.parse(outcome.stdout);
     expect(memberAfter).not.toBe(memberBefore);
   });
