@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
+import { afterAll, describe, expect, test, vi } from 'vitest';
 import { configKeys, configSchema } from '../agent/dist/host/config.js';
 import { examples } from '../coordinator/dist/cli/program/help-texts.js';
 import { topologyJsonSchema } from '../coordinator/dist/store/topology/json-schema.js';
@@ -269,10 +269,13 @@ test('the package timestamp is deterministic, even without git', async () => {
   expect(fixed).toBeGreaterThan(1_700_000_000);
   expect(fixed).toBe(await sourceDate({}));
   const { PATH } = process.env;
+  const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   try {
     process.env.PATH = work;
     expect(await sourceDate({})).toBe(1_767_225_600);
+    expect(stderr).toHaveBeenCalledWith(expect.stringContaining('SOURCE_DATE_EPOCH'));
   } finally {
+    stderr.mockRestore();
     process.env.PATH = PATH;
   }
 });

@@ -26,12 +26,12 @@ export async function sourceDate(environment = process.env) {
   const shallow = await capture('git', ['rev-parse', '--is-shallow-repository']).catch(() => undefined);
   if (shallow?.stdout.trim() === 'true')
     process.stderr.write(
-      'this clone is shallow: the packages may differ from those of a whole one (SOURCE_DATE_EPOCH=N sets the time in them)\n',
+      'this clone is shallow, so the package timestamps may differ from those of a full clone; set SOURCE_DATE_EPOCH to override\n',
     );
   const git = await capture('git', ['log', '-1', '--format=%ct', '--', ...sources]).catch(() => undefined);
   if (git?.code === 0 && /^\d+\s*$/.test(git.stdout)) return Number(git.stdout);
   process.stderr.write(
-    'git does not tell the time of the last commit: the packages say 2026-01-01 (SOURCE_DATE_EPOCH=N sets another)\n',
+    'cannot read the commit time from Git, so the packages are dated 2026-01-01; set SOURCE_DATE_EPOCH to override\n',
   );
   return withoutGit;
 }

@@ -16,8 +16,12 @@ function startTestNotifier(change: Partial<NotifierOptions> = {}) {
     sleep: (ms, signal) =>
       new Promise((resolve, reject) => {
         expect(ms).toBeLessThanOrEqual(1_000);
-        signal?.addEventListener('abort', () => reject(new Error('aborted')), { once: true });
-        wake = resolve;
+        const abort = () => reject(new Error('aborted'));
+        signal?.addEventListener('abort', abort, { once: true });
+        wake = () => {
+          signal?.removeEventListener('abort', abort);
+          resolve();
+        };
       }),
   };
   const state = { heartbeatMs: () => nowMs, status: 'healthy', disk: undefined as string | undefined };
