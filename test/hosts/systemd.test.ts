@@ -423,6 +423,8 @@ function defineTests(lab: Lab): void {
         '[Service]\nExecStart=\nExecStart=/bin/sh -c "echo no space left >&2; exit 7"\n',
       );
       await etcd2.must('systemctl', 'daemon-reload');
+      // Otherwise the previous test's start counts toward the limit. systemd 252 forgets it at a reload, but 257 does not.
+      await etcd2.must('systemctl', 'reset-failed', 'etcd');
       await kill(etcd2, 'etcd');
       await until('etcd.service fails', 60_000, async () =>
         asExpected(await property(etcd2, 'etcd', 'ActiveState'), 'failed'),
