@@ -163,7 +163,7 @@ export function defineDataTests(version: EtcdVersion, { swapped = false }: DataT
         { repaired: [old] },
       );
       world.expectRepaired(old, 'rejoinRolledBack', oldId);
-      expect(eventLines(old, mark).filter((line) => line.includes('startEtcd: '))).toEqual([]);
+      expect(eventLines(old, mark).filter((line) => line.includes(' startEtcd: '))).toEqual([]);
     },
   );
 
@@ -183,7 +183,7 @@ export function defineDataTests(version: EtcdVersion, { swapped = false }: DataT
         { repaired: [broken] },
       );
       world.expectRepaired(broken, 'rejoinCorrupt', oldId);
-      expect(eventLines(broken, mark).filter((line) => line.includes('startEtcd: '))).toEqual([]);
+      expect(eventLines(broken, mark).filter((line) => line.includes(' startEtcd: '))).toEqual([]);
     },
   );
 

@@ -11,6 +11,7 @@ import { HealingWorld } from './healing-world.js';
 
 /** The tests share one five-member cluster. */
 export function defineFiveMemberTests(version: EtcdVersion): void {
+  const addsWhileUnreachable = version >= '3.5.30';
   let world: HealingWorld;
 
   beforeAll(async () => {
@@ -32,7 +33,7 @@ export function defineFiveMemberTests(version: EtcdVersion): void {
     world.expectRepaired(second, 'rejoinDataGone', ids[1]!);
   });
 
-  if (version === '3.5.30') {
+  if (addsWhileUnreachable) {
     test('two members that are wiped one second apart both rejoin', async () => {
       const [first, second] = world.nodes as [TestNode, TestNode];
       await world.round(
@@ -60,7 +61,7 @@ export function defineFiveMemberTests(version: EtcdVersion): void {
         // Let the peers' requests time out, so that no observation from before the hang is used.
         await sleep(3_000);
         await wipe(broken, 'killed');
-        if (version === '3.5.30') {
+        if (addsWhileUnreachable) {
           await world.withEventsOnFailure(
             waitFor(
               'the repair while a member is unresponsive',
@@ -83,7 +84,7 @@ export function defineFiveMemberTests(version: EtcdVersion): void {
         process.kill(silent.etcdPid()!, 'SIGCONT');
         silent.resumeAgent();
       },
-      version === '3.5.30' ? { withinMs: 60_000 } : { repaired: [broken], withinMs: 90_000 },
+      addsWhileUnreachable ? { withinMs: 60_000 } : { repaired: [broken], withinMs: 90_000 },
     );
     world.expectRepaired(broken, 'rejoinDataGone', oldId);
     expect(await world.memberId(silent)).toBe(silentId);
