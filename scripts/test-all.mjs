@@ -1,11 +1,21 @@
-// npm run test:all [-- --shard N|auto] [--rotation N|auto] [--list]: runs the jobs of test/jobs.ts.
-// File filters and Vitest options select among all tests instead. Exits with code 0 only if every test passed.
+// npm run test:all: runs the jobs of test/jobs.ts, or the tests that the arguments select. Exits with code 0 only if every test passed.
 import { runtimeOrOwn } from '../packaging/runtime.mjs';
 import { Failure, runScript } from './setup/failure.mjs';
 import { prepare } from './setup/prepare.mjs';
 import { argsOf, conclude, runVitest } from './setup/vitest.mjs';
 
+const usage = `Usage: npm run test:all -- [--shard N|auto] [--rotation N|auto] [--list]
+       npm run test:all -- [--rotation N|auto] FILTER... [Vitest options]
+See docs/dev/testing.md.`;
+
 await runScript(async () => {
+  if (process.argv.includes('--help') || process.argv.includes('-h')) return console.log(usage);
+  // Without `--`, npm consumes the options, and every shard would run.
+  if (['shard', 'rotation', 'list'].some((name) => `npm_config_${name}` in process.env))
+    throw new Failure({
+      what: 'the options must follow --',
+      next: 'npm run test:all -- --shard 1 --rotation 0',
+    });
   await prepare();
   const schedule = await import('../test/dist/schedule/index.js');
   const options = readOptions(schedule);
