@@ -177,7 +177,8 @@ function defineTests(lab: Lab): void {
     });
 
     test('etcd cannot start during an offline defragmentation, the member recovers from a power cut in it, and the database keeps its owner', async () => {
-      const [tool, hold] = ['/usr/bin/etcdctl', '/run/hold-defrag'];
+      const tool = await etcd1.must('sh', '-c', 'command -v etcdutl || command -v etcdctl');
+      const hold = '/run/hold-defrag';
       const big = Array.from({ length: 17 }, (_, at) => `big/${at}`);
       const credentials =
         '--cacert=etcd-root-ca.pem --cert=etcd.pem --key=etcd-key.pem --command-timeout=60s';

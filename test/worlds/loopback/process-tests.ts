@@ -82,7 +82,10 @@ export function defineProcessTests(version: EtcdVersion): void {
   test('a deleted etcd configuration directory is restored with identical files', async () => {
     const node = world.nodes[0]!;
     const names = ['etcd.conf', 'etcd.pem', 'etcd-key.pem', 'etcd-root-ca.pem', 'peer.pem', 'peer-key.pem'];
-    const read = () => names.map((name) => node.read('etc', name));
+    // A repair lists the initial cluster in the order of the member IDs. etcd ignores that order.
+    const sortMembers = (text?: string) =>
+      text?.replace(/(?<=^ETCD_INITIAL_CLUSTER=")[^"]*/m, (list) => list.split(',').sort().join());
+    const read = () => names.map((name) => sortMembers(node.read('etc', name)));
     const before = read();
     const { events } = await roundWithoutRepair(() => loseConf(node));
     expect(read()).toEqual(before);
