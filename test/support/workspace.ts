@@ -33,7 +33,17 @@ export async function closeWorkspaces(): Promise<void> {
 }
 
 // Also clean up if the test runner itself is terminated.
-process.on('exit', () => {
-  for (const dir of workspaces) killProcessesOfSync(dir);
+process.on('exit', killAll);
+process.once('SIGTERM', () => {
+  try {
+    process.exit(143);
+  } catch {
+    // In a Vitest worker, process.exit throws instead of exiting.
+    killAll();
+    process.kill(process.pid, 'SIGKILL');
+  }
 });
-process.once('SIGTERM', () => process.exit(143));
+
+function killAll(): void {
+  for (const dir of workspaces) killProcessesOfSync(dir);
+}
