@@ -130,7 +130,7 @@ async function status(lab: Lab): Promise<Status & { readonly code: number | null
   return { code, ...(JSON.parse(stdout) as Status) };
 }
 
-export async function health(lab: Lab): Promise<Record<string, string>> {
+async function health(lab: Lab): Promise<Record<string, string>> {
   const { members } = await status(lab);
   return Object.fromEntries(members.map(({ name, health }) => [name, health]));
 }

@@ -210,7 +210,7 @@ export function defineDataTests(version: EtcdVersion, { swapped = false }: DataT
 }
 
 /** Changes a value in one member's store and raises the CORRUPT alarm. The member must rejoin with its peers' data. */
-export async function expectDivergedMemberRepaired(
+async function expectDivergedMemberRepaired(
   world: HealingWorld,
   role: Role,
   [divergedNode, other]: readonly [broken: TestNode, other: TestNode],
