@@ -37,8 +37,7 @@ const admin = {
 const clock = {
   sleep: (_ms: number, signal?: AbortSignal) =>
     new Promise<void>((resolve, reject) => {
-      signal?.addEventListener('abort', () => reject(new Error('aborted')));
-      setImmediate(resolve);
+      setImmediate(() => (signal?.aborted ? reject(new Error('aborted')) : resolve()));
     }),
 };
 const lock = (by: string, act: (isLocked: boolean) => Promise<void>) =>
