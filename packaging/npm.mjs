@@ -12,7 +12,7 @@ const folder = join(root, 'npm');
 /** By program: the name of its command. */
 const commands = { agent: 'etcd-agent', coordinator: 'coordinator' };
 
-/** Makes `npm/` anew from the present sources. @throws {Failure} */
+/** Rebuilds `npm/` from the current sources. @throws {Failure} */
 export async function makeNpmFolder() {
   rmSync(folder, { recursive: true, force: true });
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
