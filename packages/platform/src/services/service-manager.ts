@@ -166,7 +166,8 @@ export interface ServiceManager {
   start(): Promise<void>;
   /**
    * Stops etcd and waits for it to exit. etcd is not restarted afterward. Does nothing if etcd is not running.
-   * Under systemd, an operator cannot start etcd afterward until the agent has verified the disk again.
+   * Under systemd, an operator cannot start etcd afterward until the agent has verified the disk again. Units that
+   * depend on etcd keep running, unless they use `BindsTo=`.
    *
    * Sends SIGTERM, then SIGKILL after `deadlineMs`. If `deadlineMs` is 0 or the process is suspended, there is no grace
    * period (systemd still sends SIGTERM just before SIGKILL).

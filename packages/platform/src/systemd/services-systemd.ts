@@ -205,7 +205,8 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
       return;
     }
     const frozen = 'pid' in before && before.pid !== undefined && (await processStat(before.pid))?.frozen;
-    await act('stop', ['stop', '--no-block', '--no-ask-password', name]);
+    // By default, systemd would also stop the units that have Requires= or PartOf= on this one.
+    await act('stop', ['stop', '--no-block', '--no-ask-password', '--job-mode=ignore-requirements', name]);
     if (deadlineMs > 0 && frozen !== true && (await goneWithin(deadlineMs))) {
       return;
     }
