@@ -11,6 +11,11 @@ import { skewedClockEnv } from '../support/faketime.js';
 import { programs } from '../support/programs.js';
 import { rcloneProgram, s3Missing, s3NotRun } from '../support/s3-server.js';
 
+/** Serves a fixture's copy of its bucket. */
+const serveBucket = `
+RCLONE_CONFIG=/dev/null setpriv --pdeathsig KILL "$RCLONE" serve s3 --addr 127.0.0.1:9000 --auth-key fixture,fixture-secret s3 > s3.log 2>&1 &
+timeout 60 sh -c 'until grep -qs "Starting s3 server" s3.log; do sleep 0.2; done'`;
+
 test('a cluster, state export and snapshot saved by an earlier release (storage format 1) still work', () => {
   const stdout = runFixture(
     1,
@@ -166,8 +171,7 @@ test.skipIf(s3Missing)(s3Missing ? s3NotRun(format7) : format7, () => {
     7,
     '3.5.30',
     `
-    RCLONE_CONFIG=/dev/null setpriv --pdeathsig KILL "$RCLONE" serve s3 --addr 127.0.0.1:9000 --auth-key fixture,fixture-secret s3 > s3.log 2>&1 &
-    timeout 60 sh -c 'until grep -qs "Starting s3 server" s3.log; do sleep 0.2; done'
+    ${serveBucket}
     etcdctl() (eval "$(coordinator env)"; "$ETCDCTL" "$@")
     export COORDINATOR_RECOVERY_FILE=recovery.txt
     coordinator --state imported state import s3:latest --credentials-file s3.ini
@@ -234,6 +238,40 @@ test('data in on-disk format 9 opens after a restore, keeps its snapshot history
   expect(stdout).toContain('keys: value-1 value-2 value-3\n');
   expect(stdout).toContain('emergencyRetention: auto');
   expect(stdout).toContain('undone: value-1 value-2 value-3 lost-by-the-restore\n');
+});
+
+const format10 =
+  'format 10 opens, and its log archive replays to a point in time on the hosts and in the bucket';
+test.skipIf(s3Missing)(s3Missing ? s3NotRun(format10) : format10, () => {
+  const stdout = runFixture(
+    10,
+    '3.5.30',
+    `
+    ${serveBucket}
+    etcdctl() (eval "$(coordinator env)"; "$ETCDCTL" "$@")
+    keys() { etcdctl get key/ --prefix --print-value-only | xargs; }
+    export COORDINATOR_RECOVERY_FILE=recovery.txt
+    echo "keys: $(keys)"
+    coordinator data log key/
+    coordinator --state imported state import state.sealed --passphrase-file passphrase
+    coordinator --state imported topology
+    coordinator snapshot verify snapshot.db
+    etcdctl del key/ --prefix
+    coordinator data restore key/ --from etcd1:playground-20261227T202222Z-rev10.snapshot.db --until 2026-12-27T20:22:41Z --yes
+    echo "from a host: $(keys)"
+    etcdctl del key/ --prefix
+    coordinator data restore key/ --from s3:20261227T202222Z-rev10-etcd1 --until 17 --yes
+    echo "from the bucket: $(keys)"
+    coordinator apply -f playground/cluster.yaml --converge --yes
+  `,
+    { RCLONE: rcloneProgram() },
+  );
+  expect(stdout).toContain('keys: value-1 value-3 after-snapshot after-delete\n');
+  expect(stdout).toMatch(/^2026-12-27T20:22:4\dZ +16 +delete +root +key\/2$/m);
+  for (const setting of ['slowThreshold: 5s', 'moveSlowLeader: false', 'continuous: true'])
+    expect(stdout).toContain(setting);
+  expect(stdout).toContain('from a host: value-1 value-2 value-3 after-snapshot\n');
+  expect(stdout).toContain('from the bucket: value-1 value-3 after-snapshot after-delete\n');
 });
 
 /** For fixtures 2 and 4. etcd uses the real clock, and its certificates last until 2116. */

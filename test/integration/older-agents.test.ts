@@ -39,6 +39,22 @@ function withAgentsOf(commit: string, tests: () => void): void {
   });
 }
 
+withAgentsOf('49b20a35', () => {
+  test('a settings change restarts the members of older and current agents', async () => {
+    const pids = cluster.etcdPids();
+    expectExit(await apply(withSetting), 0);
+    for (const node of cluster.nodes) expect(node.confValue('ETCD_SNAPSHOT_COUNT')).toBe('5000');
+    expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
+  });
+
+  test.each(['etcd1', 'etcd2'])('the wiped member %s is repaired', expectWipedMemberRepaired);
+
+  test(
+    "the older release's coordinator can still read the state directory and query the current agent",
+    expectOlderCoordinatorReads,
+  );
+});
+
 withAgentsOf('15b0a96f', () => {
   const large = 'x'.repeat(1024 ** 2);
   const put = async (key: string) =>
@@ -129,21 +145,7 @@ withAgentsOf('9bfa68d', () => {
     expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
   });
 
-  test.each(['etcd1', 'etcd2'])('the wiped member %s is repaired', async (name) => {
-    const node = cluster.node(name);
-    const member = async () => (await status()).members.find((each) => each.name === name);
-    const { id } = (await member())!;
-    node.pauseAgent();
-    await node.killEtcd();
-    rmSync(node.dataDir, { recursive: true });
-    node.resumeAgent();
-    const isRepaired = async () => {
-      const now = await member();
-      return now?.id !== id && now?.role === 'voter' && now.health === 'healthy';
-    };
-    await waitFor(`the repair of ${name}`, isRepaired, 90_000, 1_000);
-    expect((await cluster.etcdctl(['get', 'key', '--print-value-only'], [node])).stdout).toBe('value\n');
-  });
+  test.each(['etcd1', 'etcd2'])('the wiped member %s is repaired', expectWipedMemberRepaired);
 
   test('certificates are renewed, and the CAs are rotated', async () => {
     expectExit(await cluster.coordinator(['certs', 'renew']), 0, /not tested with etcd/);
@@ -181,6 +183,22 @@ withAgentsOf('27d9949', () => {
     expect((await cluster.must(['status'])).stderr).not.toContain('next:');
   });
 });
+
+async function expectWipedMemberRepaired(name: string): Promise<void> {
+  const node = cluster.node(name);
+  const member = async () => (await status()).members.find((each) => each.name === name);
+  const { id } = (await member())!;
+  node.pauseAgent();
+  await node.killEtcd();
+  rmSync(node.dataDir, { recursive: true });
+  node.resumeAgent();
+  const isRepaired = async () => {
+    const now = await member();
+    return now?.id !== id && now?.role === 'voter' && now.health === 'healthy';
+  };
+  await waitFor(`the repair of ${name}`, isRepaired, 90_000, 1_000);
+  expect((await cluster.etcdctl(['get', 'key', '--print-value-only'], [node])).stdout).toBe('value\n');
+}
 
 async function expectOlderCoordinatorReads(): Promise<void> {
   const older = (...args: string[]) =>
