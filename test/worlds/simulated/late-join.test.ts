@@ -1,4 +1,4 @@
-/** Joins that fail late, after the new member has received its data. */
+/** Joins that fail after the new member has been added. */
 import { expect, test } from 'vitest';
 import { SimChance } from './chance.js';
 import { Invariants } from './invariants.js';
@@ -55,5 +55,41 @@ test('a member whose database is damaged while it rejoins is repaired again, not
   await joins();
   await faults.make({ kind: 'truncateBolt', on: 'follower' });
   expect(await cluster.becomesHealthy(60_000), await cluster.healthProblem()).toBe(true);
+  expect(invariants.breaches).toEqual([]);
+});
+
+test('if a second repair removes its member just before the first new member starts, both members rejoin promptly', async () => {
+  const invariants = new Invariants();
+  const wiped = ['etcd0', 'etcd1'];
+  let joining: string | undefined;
+  let hasStarted = false;
+  const cluster: SimCluster = await SimCluster.start({
+    chance: new SimChance('outdated member list'),
+    nodes: 5,
+    version: '3.5.30',
+    flavour: 'process',
+    policy: { watchMs: 1_000, holdMs: 0 },
+    observer: invariants.observer,
+    onAction: (node, action) => {
+      invariants.onAction(node, action);
+      // Delay the second repair until the first has written its member list to etcd.conf, then delay that start.
+      if (action.kind === 'memberRemove' && joining === undefined) {
+        joining = node;
+        cluster.host(wiped.find((other) => other !== node)!).stopAgent(2_000);
+      }
+      const isPermit = action.kind === 'file' && action.change.path.endsWith('may-start-empty');
+      if (isPermit && node === joining && !hasStarted) {
+        hasStarted = true;
+        cluster.host(node).stopAgent(10_000);
+      }
+    },
+  });
+  invariants.watch(cluster);
+  await cluster.clock.runUntil(cluster.clock.nowMs + 15_000);
+  const faults = await SimFaults.of(cluster);
+  await faults.make({ kind: 'wipe', on: 'etcd0', etcd: 'killed' });
+  await faults.make({ kind: 'wipe', on: 'etcd1', etcd: 'killed' });
+  expect(await cluster.becomesHealthy(40_000), await cluster.healthProblem()).toBe(true);
+  expect(cluster.log.text()).toContain('the member list in etcd.conf no longer matches');
   expect(invariants.breaches).toEqual([]);
 });

@@ -297,6 +297,15 @@ describe('a repair in progress', () => {
       );
     });
 
+    it('stops a new member that exits because of an outdated member list, but lets other exits restart', () => {
+      const tried = journal({ newId: id(9), stage: 'joining', joining: true });
+      const service = { ...stopped().service, kind: 'restarting', forMs: 100 } as const;
+      const exited = (code: string) =>
+        joining({ journal: tried, service, exits: { corruptInARow: 0, code, text: '' } });
+      expect(stepOf(exited('joinMismatch'))).toEqual({ kind: 'stopEtcd' });
+      waits(exited('peersUnreachable'), /has not written its WAL yet/);
+    });
+
     it("deletes a failed learner's data before removing it if the next attempt lacks disk space", () => {
       const failed = {
         ...serving,

@@ -402,6 +402,10 @@ function firstStart(
 ): HealOutcome {
   const { service } = observed;
   if (service.kind === 'masked') return block('resumeRepair/masked', 'etcd.service is masked');
+  // If another member was removed after etcd.conf was written, every restart fails in the same way. Meanwhile, the
+  // unstarted member would block the other repairs.
+  if (service.kind === 'restarting' && observed.exits.code === 'joinMismatch')
+    return act(journal, { kind: 'stopEtcd' }, 'the member list in etcd.conf no longer matches the cluster');
   if (isEtcdRunning(observed) || service.kind === 'restarting' || service.kind === 'deactivating') {
     if (service.forMs < walMsMax)
       return block('resumeRepair', 'etcd is starting and has not written its WAL yet');
