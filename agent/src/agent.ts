@@ -16,14 +16,16 @@ import { awaitsTake, hasOtherCa } from './certificates/replaced-coordinator.js';
 import { Preflight } from './checks/preflight/preflight.js';
 import { removeInterruptedRehearsals } from './checks/rehearsal/throwaway-etcd.js';
 import type { AgentHost } from './host/agent-host.js';
+import type { ConfigSources } from './host/config.js';
+import { quarantineDamagedSpec } from './host/state/lost-spec.js';
 import { cleanUpWalMove } from './member/data/move-wal.js';
 import { Installer } from './member/install/installer.js';
 import { migrateBinaries } from './member/selinux/migrate-binaries.js';
 import { refreshUnit } from './member/service/etcd-unit.js';
 import type { AgentSelf } from './reconciler/observe.js';
 import { startReconciler } from './reconciler/reconciler.js';
+import { ActivityReport } from './reconciler/watchdog/activity-report.js';
 import type { LoopHeartbeat } from './reconciler/watchdog/stalled-loops.js';
-import { statusLine } from './reconciler/watchdog/status-line.js';
 import { MetricsEndpoint } from './report/metrics/endpoint.js';
 import { PlannedChanges } from './report/metrics/planned-changes.js';
 import type { ManagedFiles } from './report/rewrites/managed-files.js';
@@ -47,11 +49,15 @@ export interface Agent {
   close(): Promise<void>;
 }
 
-export async function startAgent(host: AgentHost & { readonly managed: ManagedFiles }): Promise<Agent> {
+export async function startAgent(
+  host: AgentHost & { readonly managed: ManagedFiles },
+  configSources: ConfigSources,
+): Promise<Agent> {
   const { store, clock, log } = host;
   const startedAt = clock.now();
   let identity = await store.identity();
 
+  await quarantineDamagedSpec(host);
   const adoption = new Adoption(host);
   await adoption.recover();
 
@@ -120,12 +126,13 @@ export async function startAgent(host: AgentHost & { readonly managed: ManagedFi
     { host, startedAt, reconciler, schedule, uploader, archiver: keyHistory.archiver, plannedChanges },
     () => identity,
   );
+  const activity = new ActivityReport(host, reconciler, () => identity);
+  activity.start();
   if (spec !== undefined) trustPeersOf(spec);
   return {
     port: listener.port,
     listener,
-    statusLine: () =>
-      statusLine({ identity, seen: reconciler.healer.lastAssessment(), waiting: reconciler.waiting() }),
+    statusLine: () => activity.statusLine(),
     heartbeats: () => reconciler.heartbeats(),
     async close() {
       adoption.close();
@@ -137,6 +144,7 @@ export async function startAgent(host: AgentHost & { readonly managed: ManagedFi
         keyHistory.close(),
         schedule.close(),
         certificates.close(),
+        activity.close(),
       ]);
       await reconciler.close();
       await rewrites.close();
@@ -150,6 +158,7 @@ export async function startAgent(host: AgentHost & { readonly managed: ManagedFi
     const self: AgentSelf = { node: identity.node, version, startedAt };
     const context: CallContext = {
       host,
+      configSources,
       self,
       identity,
       caller,

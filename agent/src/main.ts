@@ -1,5 +1,5 @@
 /** Entry point of `etcd-agent`. Runs the CLI defined in program.ts and prints all errors. */
-import { ConfigError } from './host/config.js';
+import { ConfigError, problemText } from './host/config.js';
 import { workerArguments } from './host/worker-process.js';
 import { program } from './program.js';
 
@@ -40,9 +40,7 @@ function show(error: unknown): number {
   if (code?.startsWith('commander.')) return exitCode === 0 ? exit.ok : exit.usage;
   if (error instanceof ConfigError) {
     process.stderr.write('etcd-agent: invalid configuration:\n');
-    for (const { where, path, message: why } of error.problems) {
-      process.stderr.write(`  ${[where, path, why].filter((part) => part !== '').join(': ')}\n`);
-    }
+    for (const problem of error.problems) process.stderr.write(`  ${problemText(problem)}\n`);
     return exit.usage;
   }
   process.stderr.write(`etcd-agent: ${message}\n`);

@@ -46,10 +46,10 @@ program
   );
 program
   .command('status')
-  .description('show the local state of the agent and its etcd member')
+  .description('show the health of this member and its cluster, even if the agent is stopped')
   .option('-o, --output <format>', 'table or json', 'table')
   .action(async (options: { output: string }) =>
-    (await import('./commands/status.js')).status(sources(), options.output),
+    (await import('./commands/status/status.js')).status(sources(), options.output),
   );
 
 function sources() {

@@ -1,5 +1,6 @@
 /** Changes to a cluster whose agents and coordinator log in with a password: `auth enable`, a new node and `upgrade`. */
 
+import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
@@ -67,6 +68,18 @@ describe.each(variants)('clientCertificates: %s, from etcd %s to %s', (mode, fro
     expect((await etcdctl('get', 'app/key')).code).not.toBe(0);
     expectExit(await asApp('put', 'app/key', 'value'), 0);
     expectExit(await run('status'), 0);
+  });
+
+  test('the etcdctl command of `etcd-agent status` logs in without showing the password', async () => {
+    const node = cluster.nodes[0]!;
+    const status = await node.agentCommand(['status']);
+    expectExit(status, 0);
+    expect(status.stdout).not.toContain(node.read('agent', 'keys', 'etcd-login')!.trim().split(':')[1]);
+    const command = /^etcdctl +(.*) endpoint status -w table$/m.exec(status.stdout)![1]!;
+    const env = { PATH: process.env.PATH, ETCDCTL_DIAL_TIMEOUT: '30s', ETCDCTL_COMMAND_TIMEOUT: '30s' };
+    expect(execFileSync('sh', ['-c', `${command} get app/key`], { env, encoding: 'utf8' })).toContain(
+      'value',
+    );
   });
 
   test('a new node receives the password and becomes a voter', async () => {

@@ -58,6 +58,7 @@ function journalFile(host: Host, directory = adoptionDirectory(host)): StateFile
     schema: journalSchema,
     onDamage: 'fail',
     damageText: 'is not a valid journal',
+    afterLoss: `adopt undo is then impossible; the original files stay in ${join(directory, 'files')}`,
   });
 }
 

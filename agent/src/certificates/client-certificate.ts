@@ -9,7 +9,7 @@ import { createRequest, keyMatches, verifyChain } from '@etcd-agent/pki';
 import { Fault } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { optionalText } from '../host/optional-text.js';
-import { ensureNodeKey, readCertificateFile, readKey } from './stored-pems.js';
+import { ensureNodeKey, keyPath, readCertificateFile, readKey } from './stored-pems.js';
 
 export interface ClientCredentials {
   readonly ca: string;
@@ -17,6 +17,16 @@ export interface ClientCredentials {
   readonly key: string;
   readonly login?: Login;
 }
+
+export interface CredentialFiles {
+  readonly ca: string;
+  readonly cert: string;
+  readonly key: string;
+  /** Contains `name:password`. */
+  readonly login: string | undefined;
+}
+
+type Host = Pick<AgentHost, 'files' | 'paths'>;
 
 const file = 'etcd-client.pem';
 
@@ -47,12 +57,24 @@ export async function installAgentClientCertificate(
 }
 
 /** Returns the agent's credentials for etcd, or undefined if no certificates are installed yet. */
-export async function clientCredentials(host: AgentHost): Promise<ClientCredentials | undefined> {
+export async function clientCredentials(host: Host): Promise<ClientCredentials | undefined> {
   const [tls, login] = await Promise.all([tlsCredentials(host), readLogin(host)]);
   return tls === undefined || login === undefined ? tls : { ...tls, login };
 }
 
-async function tlsCredentials(host: AgentHost): Promise<ClientCredentials | undefined> {
+/** The paths of the files that `credentials` were read from, for use by another program. */
+export async function credentialFiles(host: Host, credentials: ClientCredentials): Promise<CredentialFiles> {
+  const { certificatesDir } = host.paths;
+  const isClient = credentials.cert === (await readCertificateFile(host, file));
+  return {
+    ca: join(certificatesDir, 'etcd-root-ca.pem'),
+    cert: join(certificatesDir, isClient ? file : 'etcd.pem'),
+    key: keyPath(host, isClient ? 'etcd-client' : 'etcd'),
+    login: credentials.login && loginPath(host),
+  };
+}
+
+async function tlsCredentials(host: Host): Promise<ClientCredentials | undefined> {
   const [ca, cert, key] = await Promise.all([
     readCertificateFile(host, 'etcd-root-ca.pem'),
     readCertificateFile(host, file),
@@ -65,7 +87,7 @@ async function tlsCredentials(host: AgentHost): Promise<ClientCredentials | unde
 }
 
 /** Returns the agent's etcd user and password, which exist only if members do not identify clients by certificate. */
-export async function readLogin(host: AgentHost): Promise<Login | undefined> {
+export async function readLogin(host: Host): Promise<Login | undefined> {
   return parseLogin(await optionalText(host.files, loginPath(host)));
 }
 
@@ -75,6 +97,6 @@ export async function storeLogin(host: AgentHost, text: string | null): Promise<
   else await host.files.writeAtomic(loginPath(host), text, { mode: 0o600 });
 }
 
-function loginPath({ paths }: AgentHost): string {
+function loginPath({ paths }: Host): string {
   return join(paths.keysDir, 'etcd-login');
 }

@@ -128,7 +128,9 @@ async function writeCertificates(host: AgentHost, issued: IssuedCertificates): P
  * Returns the name, fingerprint and validity period of each installed certificate. If a CA is still trusted but no
  * longer issues certificates, its name is prefixed with `former`.
  */
-export async function certificateViews(host: AgentHost): Promise<NodeObservation['certificates']> {
+export async function certificateViews(
+  host: Pick<AgentHost, 'files' | 'paths'> & { readonly store: Pick<AgentHost['store'], 'identity'> },
+): Promise<NodeObservation['certificates']> {
   const [identity, running, etcd, peer, client, etcdCa, peerCa] = await Promise.all([
     host.store.identity(),
     runningAuthorities(host),

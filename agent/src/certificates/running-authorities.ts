@@ -12,9 +12,11 @@ import type { AgentHost } from '../host/agent-host.js';
 import { optionalText } from '../host/optional-text.js';
 import { StateFile } from '../host/state/state-file.js';
 
+type Host = Pick<AgentHost, 'files' | 'paths'>;
+
 const bundlesSchema = z.object({ etcd: z.string(), peer: z.string() });
 
-const savedFile = ({ files, paths }: AgentHost) =>
+const savedFile = ({ files, paths }: Host) =>
   new StateFile(files, join(paths.certificatesDir, 'running-authorities.json'), {
     schema: bundlesSchema,
     onDamage: 'absent',
@@ -28,7 +30,7 @@ export interface TrustedCaBundles {
 }
 
 /** Saves a copy of the CAs that the running etcd has loaded. Must be called before installing new CAs. */
-export async function saveRunningAuthorities(host: AgentHost): Promise<void> {
+export async function saveRunningAuthorities(host: Host): Promise<void> {
   const [running, installed] = await Promise.all([trustOfRunning(host), installedAuthorities(host)]);
   if (running !== undefined && running === digestOf(installed)) await savedFile(host).save(installed);
 }
@@ -42,7 +44,7 @@ export interface RunningAuthorities extends TrustedCaBundles {
  * Returns the CA certificates that etcd loaded at startup. Returns undefined if the agent has no record of that startup
  * or no copy of the certificates.
  */
-export async function runningAuthorities(host: AgentHost): Promise<RunningAuthorities | undefined> {
+export async function runningAuthorities(host: Host): Promise<RunningAuthorities | undefined> {
   const running = await trustOfRunning(host);
   if (running === undefined) return undefined;
   const installed = await installedAuthorities(host);
@@ -69,11 +71,11 @@ export async function hasLoadedCaExpired(host: AgentHost): Promise<boolean> {
   );
 }
 
-async function trustOfRunning({ files, paths }: AgentHost): Promise<string | undefined> {
+async function trustOfRunning({ files, paths }: Host): Promise<string | undefined> {
   return (await readStartedWith(files, paths.startedWith))?.trust;
 }
 
-async function installedAuthorities({ files, paths }: AgentHost): Promise<TrustedCaBundles> {
+async function installedAuthorities({ files, paths }: Host): Promise<TrustedCaBundles> {
   const [etcd = '', peer = ''] = await Promise.all(
     [paths.etcdCa, paths.peerCa].map((path) => optionalText(files, path)),
   );

@@ -15,6 +15,8 @@ import { optionalText } from '../host/optional-text.js';
 import type { NodePems } from '../member/config/etcd-files.js';
 import { adoptedKeyOf } from './adopted-keys.js';
 
+type Host = Pick<AgentHost, 'files' | 'paths'>;
+
 /** `etcd` is the server key, `peer` is the peer key, and `etcd-client` is the agent's etcd client key. */
 export type KeyName = 'etcd' | 'peer' | 'etcd-client';
 
@@ -71,7 +73,7 @@ async function isOfKind(existing: string, wanted: KeyRequest): Promise<boolean> 
   return key.algo === wanted.algo && key.size === wanted.size;
 }
 
-function keyPath(host: AgentHost, name: KeyName): string {
+export function keyPath(host: Host, name: KeyName): string {
   return join(host.paths.keysDir, `${name}-key.pem`);
 }
 
@@ -79,13 +81,13 @@ function keyPath(host: AgentHost, name: KeyName): string {
  * Reads a private key. Returns undefined if the file is missing or corrupt, in which case bootstrap generates a new
  * key.
  */
-export async function readKey(host: AgentHost, name: KeyName): Promise<string | undefined> {
+export async function readKey(host: Host, name: KeyName): Promise<string | undefined> {
   const text = await optionalText(host.files, keyPath(host, name));
   return text !== undefined && isKey(text) ? text : undefined;
 }
 
 /** Reads a stored certificate. Returns undefined if it is missing or corrupt. */
-export async function readCertificateFile(host: AgentHost, name: string): Promise<string | undefined> {
+export async function readCertificateFile(host: Host, name: string): Promise<string | undefined> {
   const text = await optionalText(host.files, join(host.paths.certificatesDir, name));
   return text !== undefined && isCertificate(text) ? text : undefined;
 }

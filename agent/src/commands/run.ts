@@ -10,30 +10,14 @@ import {
 } from '@etcd-agent/platform';
 import { type Agent, startAgent } from '../agent.js';
 import type { AgentHost } from '../host/agent-host.js';
-import { ConfigError, type ConfigSources, loadConfig } from '../host/config.js';
+import { ConfigError, type ConfigSources, readDaemonConfig } from '../host/config.js';
 import { openLinuxHost } from '../linux-host.js';
 import { type SystemdNotifier, startNotifier } from '../reconciler/watchdog/notify-systemd.js';
 import { version } from '../version.js';
 
-/**
- * Rejects the `process` service manager if the agent runs under systemd. With that manager, etcd would run inside the
- * agent's unit and be killed whenever the agent restarted.
- */
-function refuseProcessUnderUnit(serviceManager: string): void {
-  if (serviceManager !== 'process' || process.env.NOTIFY_SOCKET === undefined) return;
-  throw new ConfigError([
-    {
-      where: '',
-      path: 'serviceManager',
-      message:
-        '"process" cannot be used when the agent runs under systemd: restarting the agent would kill etcd',
-    },
-  ]);
-}
-
 export async function runAgent(sources: ConfigSources): Promise<void> {
-  const config = loadConfig(sources);
-  refuseProcessUnderUnit(config.serviceManager);
+  const { config, problems } = readDaemonConfig(sources);
+  if (problems.length > 0) throw new ConfigError(problems);
   const host = await openLinuxHost(config).catch((error: unknown) => {
     if (!(error instanceof LockedError)) throw error;
     throw Object.assign(
@@ -49,7 +33,7 @@ export async function runAgent(sources: ConfigSources): Promise<void> {
     log.error({ err: error }, 'the join token cannot be used');
     return undefined;
   });
-  const agent = await startAgent(host).catch(async (error: NodeJS.ErrnoException) => {
+  const agent = await startAgent(host, sources).catch(async (error: NodeJS.ErrnoException) => {
     // Close the service manager. Otherwise, it would keep monitoring etcd and prevent this process from exiting.
     await host.services.close();
     await host.lock.release();

@@ -4,6 +4,7 @@
  */
 import { type HealStatus, type PeerView, timeText } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
+import { hasLostSpec, lostSpecText } from '../host/state/lost-spec.js';
 import type { Assessment } from './assessment.js';
 import { etcdState, type ObservationHistory } from './observe/cluster/observation-history.js';
 import { recentCrashMs } from './observe/local/service-history.js';
@@ -140,7 +141,7 @@ export async function healStatus(node: string, host: AgentHost, healer: Healer):
             ...(journal.quarantines.length === 0 ? {} : { quarantine: journal.quarantines.at(-1) }),
           },
     history: memory.history.map(({ quarantines: _, ...repair }) => repair),
-    seen: seen === undefined ? [] : sentences(seen),
+    seen: seen === undefined ? await unconfiguredSentences(host) : sentences(seen),
     next:
       decision === undefined ? null : { rule: decision.rule, step: decision.step.kind, why: decision.why },
     waiting: [...(seen?.plan.waiting ?? [])].slice(0, 40),
@@ -148,6 +149,10 @@ export async function healStatus(node: string, host: AgentHost, healer: Healer):
     // If the agent has not polled the cluster yet, report the generation of the stored member spec.
     view: seen === undefined && spec !== undefined ? { ...view, generation: spec.generation } : view,
   };
+}
+
+async function unconfiguredSentences(host: AgentHost): Promise<HealStatus['seen']> {
+  return (await hasLostSpec(host)) ? [{ what: 'specLost', text: lostSpecText }] : [];
 }
 
 /** Formats each part of the observed state as human-readable text. */

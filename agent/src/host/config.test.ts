@@ -12,6 +12,7 @@ import {
   loadConfig,
   pathsOf,
   portOf,
+  readConfig,
 } from './config.js';
 
 let directory: string;
@@ -67,6 +68,18 @@ describe('the configuration', () => {
     expect(load('logLevel: debug\n', { flags: { listen: '127.0.0.1:1' } }).logLevel).toBe('debug');
   });
 
+  it('accepts warning for the log level warn', () => {
+    expect(load('logLevel: warning\n').logLevel).toBe('warn');
+    expect(load('', { environment: { ETCD_AGENT_LOG_LEVEL: 'warning' } }).logLevel).toBe('warn');
+  });
+
+  it('keeps the valid settings of an invalid file for diagnosis', () => {
+    writeFileSync(file, 'stateDir: /state # moved\nlogLevel: [loud\nrunDir: /volatile\n');
+    const { config, problems } = readConfig({ file, environment: {}, flags: {} });
+    expect(config).toMatchObject({ stateDir: '/state', runDir: '/volatile', logLevel: 'info' });
+    expect(problems).not.toEqual([]);
+  });
+
   it('accepts an empty etcdUser from the file or the environment', () => {
     expect(load('etcdUser: ""\n').etcdUser).toBe('');
     expect(load('', { environment: { ETCD_AGENT_ETCD_USER: '' } }).etcdUser).toBe('');
@@ -108,7 +121,7 @@ describe('an invalid configuration', () => {
       '/agent.yaml:1: stateDir',
       '/agent.yaml:2: logLevl',
       '/agent.yaml:3: runDir',
-      'environment ETCD_AGENT_LOG_LEVEL: "loud" Invalid option',
+      'environment ETCD_AGENT_LOG_LEVEL: "loud" must be one of trace, debug, info, warn, error',
       'environment ETCD_AGENT_STATEDIR: is not a known setting',
       'flag --listen: "localhost" must be ADDRESS:PORT, such as 0.0.0.0:2400',
       'flag --service-manager: "upstart" Invalid option',

@@ -2,7 +2,7 @@
  * The agent's configuration. Flags override environment variables, which override the YAML file. etcd's own settings
  * come from the member spec sent by the coordinator, not from this configuration.
  */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { agentPortDefault, pathSchema } from '@etcd-agent/protocol';
@@ -45,7 +45,10 @@ export const configSchema = z.strictObject({
   etcdConfigDir: pathSchema.default('/etc/etcd'),
   /** The account that etcd runs as. If empty, etcd runs as the agent's user. */
   etcdUser: accountName.default('etcd'),
-  logLevel: z.enum(logLevels).default('info'),
+  logLevel: z
+    .enum([...logLevels, 'warning'], { error: `must be one of ${logLevels.join(', ')}` })
+    .transform((level) => (level === 'warning' ? 'warn' : level))
+    .default('info'),
 });
 export type AgentConfig = z.infer<typeof configSchema>;
 export type ConfigKey = keyof AgentConfig;
@@ -79,8 +82,39 @@ export interface ConfigSources {
   readonly flags: Partial<Record<ConfigKey, string>>;
 }
 
+/** Formats a problem as `FILE:LINE: KEY: MESSAGE`. */
+export function problemText({ where, path, message }: Problem): string {
+  return [where, path, message].filter((part) => part !== '').join(': ');
+}
+
 /** Merges the file, environment and flags, in increasing order of precedence. Throws a ConfigError listing all problems. */
 export function loadConfig(sources: ConfigSources): AgentConfig {
+  const { config, problems } = readConfig(sources);
+  if (problems.length > 0) throw new ConfigError(problems);
+  return config;
+}
+
+export interface ConfigReading {
+  /** If there are problems, this holds the settings that are valid, and is suitable only for diagnosis. */
+  readonly config: AgentConfig;
+  readonly problems: readonly Problem[];
+}
+
+/**
+ * Like `readConfig`, for the daemon. It also rejects the `process` service manager under systemd, because etcd would run
+ * inside the agent's unit and be killed whenever the agent restarted.
+ */
+export function readDaemonConfig(sources: ConfigSources): ConfigReading {
+  const { config, problems } = readConfig(sources);
+  if (config.serviceManager !== 'process' || sources.environment.NOTIFY_SOCKET === undefined)
+    return { config, problems };
+  const message =
+    '"process" cannot be used when the agent runs under systemd: restarting the agent would kill etcd';
+  return { config, problems: [...problems, { where: '', path: 'serviceManager', message }] };
+}
+
+/** Like `loadConfig`, but returns the problems instead of throwing. */
+export function readConfig(sources: ConfigSources): ConfigReading {
   const problems: Problem[] = [];
   const merged: Record<string, unknown> = {};
 
@@ -90,7 +124,10 @@ export function loadConfig(sources: ConfigSources): AgentConfig {
   if (text !== undefined) {
     const reading = readStrictYaml(text, configSchema.partial(), label);
     if (reading.kind === 'ok') Object.assign(merged, definedOnly(reading.value));
-    else problems.push(...reading.problems);
+    else {
+      problems.push(...reading.problems);
+      Object.assign(merged, ...text.split('\n').map(validSettingIn));
+    }
   }
   for (const key of configKeys) {
     const name = environmentName(key);
@@ -98,8 +135,21 @@ export function loadConfig(sources: ConfigSources): AgentConfig {
     mergeSetting(key, sources.flags[key], `flag ${flagName(key)}`, merged, problems);
   }
   problems.push(...unknownEnvironment(sources.environment));
-  if (problems.length > 0) throw new ConfigError(problems);
-  return configSchema.parse(merged);
+  return { config: configSchema.parse(merged), problems };
+}
+
+/** Reads one line of an invalid file, so that a mistake on another line does not hide `stateDir`, for example. */
+function validSettingIn(line: string): Record<string, unknown> {
+  const key = configKeys.find((each) => line.startsWith(`${each}:`));
+  if (key === undefined) return {};
+  const reading = readStrictYaml(line, configSchema.partial(), '');
+  return reading.kind === 'ok' ? { [key]: reading.value[key] } : {};
+}
+
+/** Resolves `auto` with the check documented in sd_booted(3). */
+export function serviceManagerOf({ serviceManager }: AgentConfig): 'systemd' | 'process' {
+  if (serviceManager !== 'auto') return serviceManager;
+  return existsSync('/run/systemd/system') ? 'systemd' : 'process';
 }
 
 /** Extracts the port from a validated `host:port`. */
@@ -167,6 +217,8 @@ export function pathsOf(config: AgentConfig) {
     observedLog: join(config.runDir, 'seen-log'),
     /** The settings, CAs and binary that the running etcd was started with. */
     startedWith: join(config.runDir, 'started-with'),
+    /** What the running agent is doing and waiting for. `etcd-agent status` reads it. */
+    activity: join(config.runDir, 'activity.json'),
     runDir: config.runDir,
     etcdConfigDir: config.etcdConfigDir,
     etcdConf: conf('etcd.conf'),

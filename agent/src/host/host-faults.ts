@@ -41,7 +41,9 @@ export function asFault(error: unknown, { services }: Services): unknown {
     return new Fault('failed', `etcd request failed: ${error.message}`, 'coordinator status', {
       cause: error,
     });
-  if (error instanceof StateError || error instanceof PkiError || error instanceof EtcdConfError) {
+  if (error instanceof StateError)
+    return new Fault('failed', error.message, `on that host: ${error.next}`, { cause: error });
+  if (error instanceof PkiError || error instanceof EtcdConfError) {
     return new Fault('failed', error.message, undefined, { cause: error });
   }
   return error;

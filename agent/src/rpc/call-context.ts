@@ -7,6 +7,7 @@ import type { Snapshots } from '../backup/snapshots/snapshots.js';
 import type { Uploader } from '../backup/uploads/uploader.js';
 import type { Preflight } from '../checks/preflight/preflight.js';
 import type { AgentHost } from '../host/agent-host.js';
+import type { ConfigSources } from '../host/config.js';
 import type { StoredIdentity } from '../host/state/store.js';
 import type { Installer } from '../member/install/installer.js';
 import type { AgentSelf } from '../reconciler/observe.js';
@@ -23,6 +24,7 @@ import type { Caller } from './listener.js';
  */
 export interface CallContext {
   readonly host: AgentHost;
+  readonly configSources: ConfigSources;
   readonly self: AgentSelf;
   readonly identity: StoredIdentity;
   readonly caller: Caller;

@@ -7,6 +7,7 @@ import { type AgentMethods, Fault, type Handlers, type MemberSpec, type Waiting 
 import { refuseDuringOperation } from '../backup/restore/operation-spec.js';
 import { requestCertificates } from '../certificates/node-keys.js';
 import { renewIdentity } from '../certificates/renew-identity.js';
+import { configFacts } from '../checks/preflight/config-facts.js';
 import { walFacts } from '../checks/preflight/disk-facts.js';
 import { probeAll } from '../checks/preflight/probe.js';
 import { securityFacts } from '../checks/preflight/security-facts.js';
@@ -33,6 +34,7 @@ import { monitoringHandlers } from './handlers/monitoring-handlers.js';
 import { operationHandlers } from './handlers/operation-handlers.js';
 import { rehearsalHandlers } from './handlers/rehearsal-handlers.js';
 import { snapshotHandlers } from './handlers/snapshot-handlers.js';
+import { requireMemberOnDisk } from './member-on-disk.js';
 import { recordRefusals } from './refusals.js';
 
 const agentUnit = 'etcd-agent.service';
@@ -70,6 +72,8 @@ const answers: Handlers<AgentMethods, CallContext> = {
   'preflight.wal': (directories, { host }) => walFacts(host, directories),
 
   'preflight.security': (query, { host, caller }) => securityFacts(host, query, caller.channel.remoteAddress),
+
+  'preflight.config': async (_params, { host, configSources }) => configFacts(host.config, configSources),
 
   'adopt.inspect': (_params, { host }) => inspectHost(host),
 
@@ -114,6 +118,14 @@ const answers: Handlers<AgentMethods, CallContext> = {
       // Suspend healing while the coordinator starts a new member. Do not suspend it on a reinstalled host, where the
       // healing loop is responsible for starting etcd.
       if (isFirst && spec.replaces === undefined) onFirstStart();
+      onSpec(spec);
+      return { changed };
+    }),
+
+  'spec.restore': ({ spec }, { host, identity, reconciler: { mutex }, onSpec }) =>
+    mutex.run(async () => {
+      if ((await host.store.spec()) === undefined) await requireMemberOnDisk(host, spec);
+      const changed = await applySpec(host, identity, spec);
       onSpec(spec);
       return { changed };
     }),

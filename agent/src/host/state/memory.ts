@@ -100,9 +100,22 @@ export class HealStore {
     private readonly paths: AgentPaths,
   ) {
     const onDamage = 'fail';
-    this.memoryFile = new CachedStateFile(files, paths.healing, { schema: memorySchema, onDamage });
-    this.journalFile = new CachedStateFile(files, paths.repair, { schema: journalSchema, onDamage });
-    this.positionsFile = new StateFile(files, paths.positions, { schema: positionsSchema, onDamage });
+    this.memoryFile = new CachedStateFile(files, paths.healing, {
+      schema: memorySchema,
+      onDamage,
+      afterLoss:
+        'the agent then confirms its member ID with the cluster; a pause and the repair history are lost',
+    });
+    this.journalFile = new CachedStateFile(files, paths.repair, {
+      schema: journalSchema,
+      onDamage,
+      afterLoss: 'the agent then repairs its member again if necessary',
+    });
+    this.positionsFile = new StateFile(files, paths.positions, {
+      schema: positionsSchema,
+      onDamage,
+      afterLoss: "the agent then relies on its peers' records to detect a rolled-back disk",
+    });
   }
 
   async read(): Promise<HealMemory> {

@@ -23,8 +23,8 @@ it.each([
   ['{"n":"1"}', 'does not match the expected schema', z.ZodError],
 ])('a file that contains %s is handled according to its damage policy', async (text, why, parserError) => {
   writeFileSync(path, text);
-  await expect(open({ onDamage: 'fail' }).read()).rejects.toThrow(`${path} ${why}; restore it`);
-  await expect(open({ onDamage: 'fail', damageText: 'is bad' }).read()).rejects.toThrow(`${path} is bad;`);
+  await expect(open({ onDamage: 'fail' }).read()).rejects.toThrow(`${path} ${why}`);
+  await expect(open({ onDamage: 'fail', damageText: 'is bad' }).read()).rejects.toThrow(`${path} is bad`);
   await expect(open({ onDamage: 'rethrow' }).read()).rejects.toBeInstanceOf(parserError);
   expect(await open({ onDamage: 'absent' }).read()).toBeUndefined();
   expect(readFileSync(path, 'utf8')).toBe(text);

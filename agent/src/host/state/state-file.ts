@@ -6,12 +6,19 @@ import { optionalText } from '../optional-text.js';
 /** Thrown if a state file exists but is invalid. */
 export class StateError extends Error {
   override readonly name = 'StateError';
+  /** Never suggests a backup, because an outdated copy could revive a replaced member ID or a finished repair. */
+  readonly next: string;
+
+  /** @param afterward what the operator must do or know once the file is gone */
   constructor(
     readonly path: string,
     why: string,
+    afterward?: string,
     options?: ErrorOptions,
   ) {
-    super(`${path} ${why}; restore it from a backup or move it aside`, options);
+    super(`${path} ${why}`, options);
+    const moveAside = `mv ${path} ${path}.damaged && systemctl restart etcd-agent`;
+    this.next = afterward === undefined ? moveAside : `${moveAside}   # ${afterward}`;
   }
 }
 
@@ -32,6 +39,8 @@ export interface StateFormat<T> {
   readonly onDamage: 'fail' | 'rethrow' | 'absent';
   /** Replaces the diagnosis in the StateError. */
   readonly damageText?: string;
+  /** Completes the StateError's advice to move the file aside. */
+  readonly afterLoss?: string;
   /** By default, an I/O error is thrown. */
   readonly onReadError?: 'absent';
   /** Defaults to `indented`. */
@@ -49,7 +58,7 @@ export class StateFile<T> {
 
   /** Returns undefined if the file is missing. */
   async read(): Promise<T | undefined> {
-    const { schema, onDamage, damageText, onReadError } = this.format;
+    const { schema, onDamage, damageText, afterLoss, onReadError } = this.format;
     const text = await optionalText(this.files, this.path).catch((error: unknown) => {
       if (onReadError === 'absent') return undefined;
       throw error;
@@ -61,7 +70,7 @@ export class StateFile<T> {
       if (onDamage === 'absent') return undefined;
       if (onDamage === 'rethrow') throw cause;
       const why = cause instanceof SyntaxError ? 'is not JSON' : 'does not match the expected schema';
-      throw new StateError(this.path, damageText ?? why, { cause });
+      throw new StateError(this.path, damageText ?? why, afterLoss, { cause });
     }
   }
 

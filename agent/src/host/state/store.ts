@@ -66,6 +66,8 @@ const trialSchema = z.strictObject({
 });
 export type Trial = z.infer<typeof trialSchema>;
 
+const newToken = 'then enrol this host with a new token from coordinator token NODE';
+
 export class Store {
   private readonly identityFile: StateFile<StoredIdentity>;
   private readonly enrolmentFile: StateFile<PendingEnrolment>;
@@ -78,11 +80,32 @@ export class Store {
     private readonly paths: AgentPaths,
   ) {
     const onDamage = 'fail';
-    this.identityFile = new StateFile(files, paths.identity, { schema: identitySchema, onDamage });
-    this.enrolmentFile = new StateFile(files, paths.pendingEnrolment, { schema: enrolmentSchema, onDamage });
-    this.specFile = new CachedStateFile(files, paths.spec, { schema: memberSpecSchema, onDamage });
-    this.trialFile = new CachedStateFile(files, paths.trial, { schema: trialSchema, onDamage });
-    this.dataDirFile = new CachedStateFile(files, paths.dataDirRecord, { schema: dataDirSchema, onDamage });
+    this.identityFile = new StateFile(files, paths.identity, {
+      schema: identitySchema,
+      onDamage,
+      afterLoss:
+        'then enrol this host with a token from coordinator token NODE --replace, and run coordinator bootstrap',
+    });
+    this.enrolmentFile = new StateFile(files, paths.pendingEnrolment, {
+      schema: enrolmentSchema,
+      onDamage,
+      afterLoss: newToken,
+    });
+    this.specFile = new CachedStateFile(files, paths.spec, {
+      schema: memberSpecSchema,
+      onDamage,
+      afterLoss: 'then run coordinator apply -f FILE; if this agent was downgraded, upgrade it instead',
+    });
+    this.trialFile = new CachedStateFile(files, paths.trial, {
+      schema: trialSchema,
+      onDamage,
+      afterLoss: 'the agent then uses the latest etcd settings, even if they were rolled back',
+    });
+    this.dataDirFile = new CachedStateFile(files, paths.dataDirRecord, {
+      schema: dataDirSchema,
+      onDamage,
+      afterLoss: 'the agent then recognizes its data by the WAL',
+    });
   }
 
   /**
@@ -114,7 +137,11 @@ export class Store {
     if (text === undefined) return undefined;
     const reading = decodeToken(text);
     if (reading.kind === 'malformed')
-      throw new StateError(this.paths.joinToken, `is not a valid join token: ${reading.why}`);
+      throw new StateError(
+        this.paths.joinToken,
+        `is not a valid join token: ${reading.why}`,
+        `${newToken}, unless it is enrolled`,
+      );
     return reading.token;
   }
 

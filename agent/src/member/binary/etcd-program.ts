@@ -22,7 +22,7 @@ const versionMsMax = 10_000;
 /** The environment for running etcd without etcd.conf. */
 export const etcdEnvironment = { ...plainEnvironment, ...architectureVariables(process.arch) };
 
-type Where = Pick<AgentHost, 'config' | 'paths' | 'services'>;
+type Where = Pick<AgentHost, 'config' | 'paths'> & { readonly services: Pick<AgentHost['services'], 'kind'> };
 
 /**
  * Returns the installation directory for etcd binaries uploaded by the coordinator. It contains one subdirectory per

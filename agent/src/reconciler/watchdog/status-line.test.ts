@@ -22,16 +22,17 @@ const healthy: StatusInputs = {
   },
   plan: { decision: undefined, waiting: [] },
 };
+const idle = { waiting: [], expired: [], isSpecLost: false };
 const line = (change: Partial<StatusInputs['observed']>, plan: Partial<StatusInputs['plan']> = {}) =>
   statusLine({
     identity,
     seen: { ...healthy, observed: { ...healthy.observed, ...change }, plan: { ...healthy.plan, ...plan } },
-    waiting: [],
+    ...idle,
   });
 
 test('shows what the agent is waiting for before it has a cluster', () => {
-  expect(statusLine({ identity: undefined, seen: undefined, waiting: [] })).toContain('join token');
-  expect(statusLine({ identity, seen: undefined, waiting: [] })).toMatch(
+  expect(statusLine({ identity: undefined, seen: undefined, ...idle })).toContain('join token');
+  expect(statusLine({ identity, seen: undefined, ...idle })).toMatch(
     /^etcd1 of etcd-cluster: waiting for a coordinator/,
   );
 });
@@ -61,4 +62,16 @@ test('does not call a slow member healthy', () => {
 test('shows that healing is paused', () => {
   const pause = {} as NonNullable<StatusInputs['observed']['pause']>;
   expect(line({ pause })).toContain('healthy (healing is paused)');
+});
+
+test('does not call a node with expired certificates healthy', () => {
+  expect(statusLine({ identity, seen: healthy, ...idle, expired: ['etcd', 'peer'] })).toBe(
+    'etcd1 of etcd-cluster, generation 3: expired certificates (etcd, peer); etcd serves open connections',
+  );
+});
+
+test('distinguishes a lost member spec from a pending bootstrap', () => {
+  expect(statusLine({ identity, seen: undefined, ...idle, isSpecLost: true })).toMatch(
+    /lost .*coordinator apply/,
+  );
 });

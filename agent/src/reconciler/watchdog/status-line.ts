@@ -4,6 +4,7 @@
  */
 import type { MemberSpec, Waiting } from '@etcd-agent/protocol';
 import type { Assessment } from '../../heal/assessment.js';
+import { lostSpecText } from '../../host/state/lost-spec.js';
 import type { StoredIdentity } from '../../host/state/store.js';
 
 export interface StatusFacts {
@@ -15,6 +16,9 @@ export interface StatusFacts {
   readonly seen: StatusInputs | undefined;
   /** Conditions that the agent is waiting for before it can update this node's files. */
   readonly waiting: readonly Waiting[];
+  /** The names of the expired certificates that this node uses. */
+  readonly expired: readonly string[];
+  readonly isSpecLost: boolean;
 }
 
 /** The healing loop results from which the status line is built. */
@@ -26,25 +30,31 @@ export interface StatusInputs {
   readonly plan: Pick<Assessment['plan'], 'decision' | 'waiting'>;
 }
 
-export function statusLine({ identity, seen, waiting }: StatusFacts): string {
+export function statusLine({ identity, seen, waiting, expired, isSpecLost }: StatusFacts): string {
   if (identity === undefined)
     return 'not enrolled yet: waiting for a join token and a connection from the coordinator';
   const who = `${identity.node} of ${identity.cluster}`;
+  if (isSpecLost) return `${who}: ${lostSpecText}; run coordinator apply -f FILE`;
   if (seen === undefined) return `${who}: waiting for a coordinator to start or resume the bootstrap`;
   const reasons = [...seen.plan.waiting, ...waiting].map(({ rule, reason }) => `${rule}: ${reason}`);
   const waits = reasons.length === 0 ? '' : `; waiting on ${reasons.join('; ')}`;
-  return `${who}, generation ${seen.spec.generation}: ${condition(seen)}${waits}`;
+  // Open connections outlive their certificates, so the agent's own requests may still succeed.
+  const state =
+    expired.length === 0
+      ? condition(seen, 'healthy')
+      : `expired certificates (${expired.join(', ')}); ${condition(seen, 'etcd serves open connections')}`;
+  return `${who}, generation ${seen.spec.generation}: ${state}${waits}`;
 }
 
-function condition({
-  observed: { journal, own, pause, service },
-  plan: { decision, waiting },
-}: StatusInputs): string {
+function condition(
+  { observed: { journal, own, pause, service }, plan: { decision, waiting } }: StatusInputs,
+  serving: string,
+): string {
   const paused = pause === undefined ? '' : ' (healing is paused)';
   if (journal !== undefined) return `repairing, ${journal.stage} (${journal.rule})${paused}`;
   if (decision !== undefined) return `${decision.step.kind} (${decision.rule})`;
   if (waiting.some(({ rule }) => rule === 'slowMember')) return `slow${paused}`;
-  if ((own.kind === 'answers' || own.kind === 'refuses') && own.healthy) return `healthy${paused}`;
+  if ((own.kind === 'answers' || own.kind === 'refuses') && own.healthy) return `${serving}${paused}`;
   if (own.kind === 'answers')
     return `etcd is responding but ${own.leader === 'none' ? 'has no leader' : 'its reads fail'}${paused}`;
   return service.kind === 'active' || service.kind === 'activating'

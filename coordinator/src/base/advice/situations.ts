@@ -4,15 +4,19 @@
  */
 
 import { coordinator } from './coordinator.js';
-import { stageCommand } from './route.js';
+import { applyCommand, stageCommand } from './route.js';
 import type { Row } from './row.js';
 
-export type ClusterSituation = 'notBootstrapped' | 'agentSilent' | 'tlsFailure' | 'isolated';
+export type ClusterSituation = 'notBootstrapped' | 'specLost' | 'agentSilent' | 'tlsFailure' | 'isolated';
 
 export const situationAdvice: Readonly<Record<ClusterSituation, Row>> = {
   notBootstrapped: {
     cause: 'the cluster has not been bootstrapped yet',
     next: () => [stageCommand('bootstrap')],
+  },
+  specLost: {
+    cause: "the node's agent has lost its configuration, so it neither starts nor repairs the member",
+    next: () => [`${applyCommand()}   # sends the configuration again`],
   },
   tlsFailure: {
     cause: "the node's agent cannot read from etcd because a certificate has expired or is not trusted",

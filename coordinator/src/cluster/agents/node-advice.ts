@@ -15,11 +15,12 @@ export function adviceOnNode(
   status: HealStatus,
   tlsRemedy?: readonly string[],
 ): readonly Advice[] {
-  const { pause, policy, view, waiting } = status;
+  const { pause, policy, seen, view, waiting } = status;
+  const isSpecLost = seen.some(({ what }) => what === 'specLost');
   const found = [
     ...(pause === null ? [] : [adviceOn('notPaused', about)]),
     ...(policy?.mode === 'watch' ? [adviceOn('mode', about)] : []),
-    ...(view.generation === 0 ? [adviceOn('notBootstrapped', about)] : []),
+    ...(view.generation === 0 ? [adviceOn(isSpecLost ? 'specLost' : 'notBootstrapped', about)] : []),
     ...waiting.flatMap((wait) => adviceOnWait(wait, about) ?? []),
   ].map((advice) =>
     tlsRemedy !== undefined && tlsSymptoms.includes(advice.situation)

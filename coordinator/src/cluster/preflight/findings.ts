@@ -5,6 +5,7 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 /** The names of the preflight checks. Each is documented in docs/guides/troubleshooting.md. */
 export const checks = [
   'agent',
+  'agent-config',
   'clock',
   'etcd',
   'etcd-version',

@@ -4,6 +4,7 @@
  * agents that missed the last update.
  */
 
+import { ignoreUnknownMethod, type MemberSpec } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { stageCommand } from '../../base/advice/route.js';
 import { Failure } from '../../base/failure.js';
@@ -11,10 +12,12 @@ import type { ClusterRecord } from '../../store/state/records.js';
 import { type Answers, askAgents, type FailedAgent } from '../agents/ask-agents.js';
 import { currentEtcdVersion } from '../agents/etcd-versions.js';
 import type { Reached } from '../link/connect.js';
+import type { NodeLink } from '../link/dial-node.js';
 import { enrolledNodes } from '../link/node-records.js';
 import { saveClusterRecord } from '../record/cluster-record.js';
 import { wantedNodes } from '../record/finished-record.js';
 import { type Cluster, openCluster, readClusterRecord } from '../record/open-cluster.js';
+import { syncRevocations } from '../revocation/revocation.js';
 import { sendMissingSecrets } from '../secrets/send-missing-secrets.js';
 import { memberSpecs, specDigests } from './specs.js';
 
@@ -57,9 +60,11 @@ export async function publish(
   const specs = memberSpecs(inputs, next.generation);
   const answers: Answers<unknown> = await askAgents(reached, async (link) => {
     const { name } = link.nodeAddress;
-    if (link.hello.generation === 0) throw withoutSpec(name);
-    if (link.hello.generation < next.generation)
-      await link.call('spec.apply', { spec: specs.find(({ node }) => node === name)! });
+    const spec = specs.find(({ node }) => node === name)!;
+    if (link.hello.generation === 0) {
+      if (isToJoin(name, next)) throw withoutSpec(name);
+      await restoreSpec(cluster, link, spec);
+    } else if (link.hello.generation < next.generation) await link.call('spec.apply', { spec });
   });
   await sendMissingSecrets(cluster, reached.links);
   return {
@@ -67,6 +72,27 @@ export async function publish(
     updated: answers.answered.map(({ nodeAddress }) => nodeAddress.name),
     missed: answers.silent,
   };
+}
+
+/** Returns the members whose agents have lost their spec. `publish` sends it again. */
+export function nodesWithLostSpec(record: ClusterRecord, { links }: Reached): string[] {
+  return links
+    .filter(({ hello }) => hello.generation === 0)
+    .map(({ nodeAddress }) => nodeAddress.name)
+    .filter((name) => !isToJoin(name, record) && !record.unwanted.includes(name));
+}
+
+async function restoreSpec({ state }: Cluster, link: NodeLink, spec: MemberSpec): Promise<void> {
+  if ((await ignoreUnknownMethod(link.call('spec.restore', { spec }))) === undefined)
+    throw new Failure({
+      exit: 'refused',
+      what: `${spec.node} has lost its configuration, and its agent is too old to receive it again`,
+      ...refusals.agentsTooOld(),
+    });
+  // Revocations skip an agent while it has no spec.
+  const configured = { ...link, hello: { ...link.hello, generation: spec.generation } };
+  const [missed] = await syncRevocations(state, [configured]);
+  if (missed !== undefined) throw missed.failure;
 }
 
 /** Whether the reachable agents already have the specs that follow from the stored topology and cluster record. */

@@ -72,6 +72,15 @@ export const nodeMethods = defineMethods({
     result: z.strictObject({ changed: z.boolean() }),
   },
   /**
+   * Like `spec.apply`, for an agent that has lost its spec. Refused unless the host still has the member's certificates
+   * and a WAL with the member's IDs. The agent then verifies the disk and starts etcd, as after a reboot.
+   */
+  'spec.restore': {
+    roles: ['coordinator'],
+    params: z.strictObject({ spec: memberSpecSchema }),
+    result: z.strictObject({ changed: z.boolean() }),
+  },
+  /**
    * Returns the end of a log for inclusion in a bug report. Private keys and the contents of etcd requests are redacted
    * before the log leaves the host.
    */

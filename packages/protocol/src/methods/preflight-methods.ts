@@ -44,6 +44,15 @@ export const preflightMethods = defineMethods({
   },
   /** Inspects SELinux, fapolicyd, firewalld and FIPS mode. Changes nothing. */
   'preflight.security': { roles: ['coordinator'], params: securityQuerySchema, result: securityFactsSchema },
+  /**
+   * Validates the configuration that the agent would load at its next start. `changed` lists the settings whose valid
+   * value differs from the running one.
+   */
+  'preflight.config': {
+    roles: ['coordinator'],
+    params: z.strictObject({}),
+    result: z.strictObject({ problems: z.array(z.string()), changed: z.array(z.string()) }),
+  },
   'preflight.end': { roles: ['coordinator'], params: z.strictObject({}), result: z.strictObject({}) },
   /**
    * Checks whether the proposed etcd settings would work on this host. Also opens listeners on any new addresses so

@@ -63,6 +63,17 @@ test('peers report a node as unreachable if its host or only its agent is down',
   expect(present({ ...hostDown, me: me({ unwanted: ['etcd3'] }) })).toEqual([]);
 });
 
+test('peers report a member whose agent responds but has no configuration', () => {
+  const peers = [peer(1), peer(3, { generation: 0, etcd: 'unknown' })];
+  const summaries = (state: ObservedState) => findings(state).nodeUnreachable;
+  expect(summaries({ ...hostDown, peers })).toMatchObject([{ summary: 'the member on etcd3 is down' }]);
+  expect(summaries(observed({ cluster: cluster([1, 2, 3], [1, 2, 3]), peers }))).toMatchObject([
+    { summary: 'the member on etcd3 is not managed' },
+  ]);
+  // A new node has no member yet.
+  expect(summaries(observed({ cluster: cluster([1, 2], [1, 2]), peers }))).toEqual([]);
+});
+
 test('an agent without quorum reports quorum loss and does not report its peers as unreachable', () => {
   expect(present(isolated)).toEqual(['quorumLost']);
   expect(findings(isolated)).toMatchObject({ nodeUnreachable: 'unknown', alarmActive: 'unknown' });

@@ -148,15 +148,28 @@ function lostQuorum({ observed, isChanging }: ProblemFacts): Check {
 function unreachableNodes({ cluster, peers, me }: ObservedState): Check {
   if (cluster.kind === 'unknown') return 'unknown';
   return peers
-    .filter(({ kind, node }) => kind === 'silent' && !me.unwanted.includes(node))
-    .map(({ node }) => ({
-      node,
-      summary: `${node} is unreachable`,
-      detail: cluster.members.some((member) => member.node === node && cluster.healthy.includes(member.id))
-        ? 'its etcd member is serving, but its agent does not respond'
-        : 'neither its agent nor its etcd member responds',
-      next: 'coordinator status',
-    }));
+    .filter(({ node }) => !me.unwanted.includes(node))
+    .flatMap((peer): Problem[] => {
+      const { node } = peer;
+      const members = cluster.members.filter((member) => member.node === node);
+      const isServing = members.some(({ id }) => cluster.healthy.includes(id));
+      const problem = (summary: string, detail: string) => [
+        { node, summary, detail, next: 'coordinator status' },
+      ];
+      if (peer.kind === 'silent')
+        return problem(
+          `${node} is unreachable`,
+          isServing
+            ? 'its etcd member is serving, but its agent does not respond'
+            : 'neither its agent nor its etcd member responds',
+        );
+      // An agent without a spec responds, but it neither monitors its member nor knows the webhook.
+      if (peer.view.generation > 0 || members.length === 0) return [];
+      return problem(
+        isServing ? `the member on ${node} is not managed` : `the member on ${node} is down`,
+        'its agent responds, but has no usable configuration',
+      );
+    });
 }
 
 function blockedRepair({ observed, waiting, repairMs }: ProblemFacts): Check {

@@ -24,7 +24,10 @@ export function plannedView(
   const { changes } = plan;
   const restarts = plan.kind === 'live' ? plan.waiting : [];
   const steps = applySteps(plan, request);
-  const outdated = plan.kind === 'live' ? [...(plan.uploaders ?? []), ...(plan.notifiers ?? [])] : [];
+  const outdated =
+    plan.kind === 'live'
+      ? [...(plan.reconfigured ?? []), ...(plan.uploaders ?? []), ...(plan.notifiers ?? [])]
+      : [];
   return {
     document: { kind: 'Apply', outcome: 'planned', changes, restarts, steps },
     table: [changeLines(changes), ...(steps.length > 1 ? steps : [])].join('\n'),

@@ -11,7 +11,7 @@ import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { openMaintenance } from '../../../cluster/record/open-maintenance.js';
 import type { SecretConfig } from '../../../cluster/secrets/agent-secrets.js';
-import type { Published } from '../../../cluster/specs/publish-specs.js';
+import { nodesWithLostSpec, type Published } from '../../../cluster/specs/publish-specs.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import type { StateDraft } from '../../../store/state/state-dir.js';
 import { changeLine, differences } from '../../../store/topology/changes/differences.js';
@@ -255,7 +255,12 @@ async function observeApply(
   return {
     ...stored,
     reached,
-    live: { ...facts, plaintextUsers, absent: names.filter((name) => !enrolled.has(name)) },
+    live: {
+      ...facts,
+      plaintextUsers,
+      lostSpec: nodesWithLostSpec(record, reached),
+      absent: names.filter((name) => !enrolled.has(name)),
+    },
     clientNotes: [
       ...(closing.length === 0 ? [] : clientNotes(clients, targets)),
       ...plaintextNotes(nodeAddresses, targets, plaintextUsers),

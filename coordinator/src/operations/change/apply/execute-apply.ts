@@ -2,6 +2,7 @@
  * Executes an `apply` plan on a running cluster. The topology is stored last, so that a rerun after an interruption
  * still detects the changes.
  */
+import { observeUntil, systemClock } from '@etcd-agent/platform';
 import type { CommandContext } from '../../../base/context.js';
 import type { FailedAgent } from '../../../cluster/agents/ask-agents.js';
 import { ensureLogin, removeLogin } from '../../../cluster/auth/etcd-login.js';
@@ -9,7 +10,7 @@ import type { Reached } from '../../../cluster/link/connect.js';
 import { saveClusterRecord, saveTopology } from '../../../cluster/record/cluster-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
-import { openMaintenance } from '../../../cluster/record/open-maintenance.js';
+import { type Maintenance, openMaintenance } from '../../../cluster/record/open-maintenance.js';
 import { withNodes, withoutNodes, withPeerURLs } from '../../../cluster/record/plan/record-nodes.js';
 import type { Published } from '../../../cluster/specs/publish-specs.js';
 import { publish } from '../../../cluster/specs/publish-specs.js';
@@ -32,6 +33,9 @@ import { removeMembers } from '../members/remove-change.js';
 import { dropPreviousCas } from './harden-certificates.js';
 import type { LivePlan } from './plan/apply-facts.js';
 import { recordCertificatesBeforeRemoval, revokeDropped } from './revoke-dropped.js';
+
+/** Longer than the minute for which an agent waits for its peers before it starts etcd. */
+const startMsMax = 90_000;
 
 interface Execution {
   readonly plan: LivePlan;
@@ -90,6 +94,11 @@ export async function executeApply(
   const published = await operation.step('update the agents', () =>
     commitTopology(context, reading, plan, { ...reached, failures }),
   );
+  const reconfigured = plan.reconfigured?.filter((node) => published.updated.includes(node)) ?? [];
+  if (reconfigured.length > 0)
+    await context.progress.phase(`Wait for ${reconfigured.join(', ')} to start`, () =>
+      waitUntilServing(maintenance, reconfigured),
+    );
   // A member that has not restarted yet still needs the password. The next `apply` removes it then.
   const isSettled = published.missed.length === 0 && plan.waiting.every((node) => restarts.includes(node));
   if (!needsLogin && isSettled && maintenance.credentials.login !== undefined)
@@ -100,6 +109,19 @@ export async function executeApply(
       ),
     );
   return published;
+}
+
+/** The agent decides when to start etcd, and may have a reason to wait. `status` shows it, so a timeout is no error. */
+async function waitUntilServing({ observe }: Maintenance, nodes: readonly string[]): Promise<void> {
+  await observeUntil(
+    observe,
+    ({ members }) => members.every(({ node, healthy }) => healthy || !nodes.includes(node)),
+    {
+      clock: systemClock,
+      everyMs: 500,
+      untilMs: systemClock.monotonicMs() + startMsMax,
+    },
+  );
 }
 
 /**

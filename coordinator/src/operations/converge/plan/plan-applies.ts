@@ -33,7 +33,7 @@ export function withUpgradedEtcd(live: LiveFacts): LiveFacts {
 export function hasWork(plan: ApplyPlan, { record }: Pick<ApplyFacts, 'record'>): boolean {
   if (plan.changes.length > 0) return true;
   if (plan.kind !== 'live') return false;
-  if (plan.uploaders?.length || plan.notifiers?.length) return true;
+  if (plan.reconfigured?.length || plan.uploaders?.length || plan.notifiers?.length) return true;
   // A node that was due to leave is back in the file, so its removal must be canceled.
   return plan.restarts.length > 0 || (record?.leaving ?? []).some((node) => !plan.leaving.includes(node));
 }

@@ -8,6 +8,7 @@ import { askAgents } from '../../../cluster/agents/ask-agents.js';
 import { adviceOnNode } from '../../../cluster/agents/node-advice.js';
 import { type Reached, reachAll } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
+import { checkAgentConfig } from '../../../cluster/preflight/check-agent-config.js';
 import { checkAuthentication } from '../../../cluster/preflight/check-authentication.js';
 import { type Finding, finding } from '../../../cluster/preflight/findings.js';
 import { judge } from '../../../cluster/preflight/judge.js';
@@ -70,6 +71,7 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
         ? []
         : await Promise.all(reached.links.map((link) => healingFindings(cluster, link)));
     const { answered: members } = await askAgents(reached, (link) => link.call('node.observe', {}));
+    const { answered: configs } = await askAgents(reached, checkAgentConfig);
     const endings = [
       ...members.map(({ nodeAddress: { name: node }, value: { certificates } }) => ({
         node,
@@ -82,6 +84,7 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
     ];
     const all: Finding[] = [
       ...agentFindings(reached),
+      ...configs.flatMap(({ value }) => value),
       ...judge(
         reports,
         record,

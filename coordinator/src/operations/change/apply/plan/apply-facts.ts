@@ -42,6 +42,8 @@ export interface ApplyFacts {
 export interface LiveFacts extends RestartFacts {
   /** Nodes that were never enrolled. */
   readonly absent: readonly string[];
+  /** Members whose agents have lost their member spec. */
+  readonly lostSpec?: readonly string[];
   /** The applications connected to http listeners that the target topology closes. */
   readonly plaintextUsers?: readonly PlaintextUser[];
 }
@@ -84,6 +86,8 @@ export interface LivePlan {
   readonly leaving: readonly string[];
   /** Nodes that this run removes from the topology. Their certificates are revoked. */
   readonly dropped: readonly string[];
+  /** Nodes that receive their lost member spec again. */
+  readonly reconfigured?: readonly string[];
   /** Nodes that receive a new S3 configuration. This can happen without any change to the topology. */
   readonly uploaders?: readonly string[] | undefined;
   /** The same for the webhook configuration. */

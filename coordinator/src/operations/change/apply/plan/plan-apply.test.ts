@@ -26,6 +26,7 @@ function topologyOf(count: number, etcd = '', moved: readonly number[] = []) {
 
 interface Situation extends Partial<ApplyRequest> {
   readonly down?: readonly string[];
+  readonly lostSpec?: readonly string[];
   readonly learner?: string;
   /** A node that is missing from etcd's member list. */
   readonly unlisted?: string;
@@ -39,7 +40,17 @@ interface Situation extends Partial<ApplyRequest> {
 function plan(
   topology: Topology,
   target: Topology,
-  { down = [], learner, unlisted, level = 3, member, agent, record, ...request }: Situation = {},
+  {
+    down = [],
+    lostSpec = [],
+    learner,
+    unlisted,
+    level = 3,
+    member,
+    agent,
+    record,
+    ...request
+  }: Situation = {},
 ) {
   const nodeAddresses = nodeAddressesOf(topology);
   const members = nodeAddresses.map(({ name: node, clientURL: endpoint }, at) => {
@@ -85,6 +96,7 @@ function plan(
     levels: new Map([['n0', level]]),
     silent: [],
     absent: [],
+    lostSpec,
   };
   try {
     return planApply(
@@ -104,6 +116,24 @@ function plan(
 
 const [three, five] = [topologyOf(3), topologyOf(5)];
 const all = ['n0', 'n1', 'n2'];
+
+it('a lost member spec is sent again before any member restarts', () => {
+  const lost = { down: ['n1'], lostSpec: ['n1'] };
+  expect(plan(three, three, { ...lost, agent: { isRolledBack: true } })).toMatchObject({
+    reconfigured: ['n1'],
+    restarts: [],
+  });
+  for (const target of [topologyOf(3, 'snapshotCount: 5000'), five])
+    expect(plan(three, target, lost)).toMatchObject({
+      exit: 'refused',
+      next: expect.stringContaining('revert your changes to c.yaml'),
+    });
+});
+
+it('a node that has lost its member spec can be removed', () => {
+  const lost = { down: ['n2'], lostSpec: ['n2'], remove: ['n2'] };
+  expect(plan(three, topologyOf(2), lost)).toMatchObject({ kind: 'live', dropped: ['n2'] });
+});
 
 it.each([false, true])(
   "removing the quota setting is refused if the database exceeds etcd's default quota (--no-restart: %s)",

@@ -2,6 +2,8 @@
 import { checkCompaction, effectiveQuota, parseEtcdVersion } from '@etcd-agent/etcd';
 import { timeText } from '@etcd-agent/protocol';
 import { refusals } from '../../../../base/advice/refusals.js';
+import { applyCommand } from '../../../../base/advice/route.js';
+import { shellWord } from '../../../../base/advice/shell-word.js';
 import { Failure } from '../../../../base/failure.js';
 import {
   requireAgents,
@@ -12,6 +14,7 @@ import { hasNoSpace } from '../../../../cluster/members/plan/member-states.js';
 import { sameTuning, tuningOfNode } from '../../../../cluster/specs/plan/tuning.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
 import { addedNodes, changesByName, differences } from '../../../../store/topology/changes/differences.js';
+import { changesMembers } from '../../../../store/topology/changes/may-apply.js';
 import { type NodeAddress, nodeAddressesOf } from '../../../../store/topology/node-addresses.js';
 import { tuningOf } from '../../../../store/topology/schema/etcd-settings.js';
 import { checkRestarts } from '../../../rolling/plan/check-restarts.js';
@@ -53,6 +56,15 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   if (target.webhook !== undefined) requireAgents(live.levels, 7, 'the webhook section');
   if (target.snapshots?.continuous && !cluster.topology.snapshots?.continuous)
     requireReplayable([parseEtcdVersion(record.etcdVersion)]);
+  const inTarget = (node: string) => target.nodes.some(({ name }) => name === node);
+  const reconfigured = (live.lostSpec ?? []).filter(inTarget);
+  // The checks below would refuse too, but with advice that leads back to this command.
+  if (reconfigured.length > 0 && changesMembers(changes))
+    throw new Failure({
+      exit: 'refused',
+      what: `the members cannot be changed while ${reconfigured.join(', ')} has no configuration`,
+      next: `revert your changes to ${file} and run ${applyCommand(shellWord(file))}, which sends the configuration again; then repeat the changes`,
+    });
   const moves = planMoves(request, facts, record, live);
   checkPlaintext(cluster.nodeAddresses, nodeAddressesOf(target), live, request.disconnectClients === true);
   const added = addedNodes(changes);
@@ -67,7 +79,6 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
     return { kind: 'readdress', changes };
   }
 
-  const inTarget = (node: string) => target.nodes.some(({ name }) => name === node);
   const isJoining = added.length > 0 || record.replaces.some(({ node }) => inTarget(node));
   const dropped = cluster.nodeAddresses.filter(({ name }) => !inTarget(name));
   const removals = planRemovals(dropped, record, live, isJoining);
@@ -89,7 +100,9 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   );
   const waiting = present.filter((node) => differing.includes(node) || isUnfinished(node, record, live));
   const mayRestart =
-    !request.noRestart && added.length === 0 && (differing.length > 0 || request.restartsPending);
+    !request.noRestart &&
+    added.length + reconfigured.length === 0 &&
+    (differing.length > 0 || request.restartsPending);
   // If quorum is lost, restart only the reachable members, so that an unreachable host does not block recovery.
   const isRescue =
     !live.state.members.some(({ healthy }) => healthy) && waiting.some((node) => live.agents.has(node));
@@ -131,6 +144,7 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
     dropped: dropped
       .map(({ name }) => name)
       .filter((name) => !removals.leaving.includes(name) && !live.absent.includes(name)),
+    ...(reconfigured.length === 0 ? {} : { reconfigured }),
     uploaders: facts.uploads?.outdated,
     notifiers: facts.webhook?.outdated,
     voters: { before: live.state.members.length, after: staying.length + added.length },
@@ -147,6 +161,7 @@ export function applySteps(plan: ApplyPlan, { canary }: ApplyRequest): string[] 
     removeLast,
     rebuilt,
     leaving,
+    reconfigured = [],
     uploaders = [],
     notifiers = [],
   } = plan;
@@ -165,6 +180,7 @@ export function applySteps(plan: ApplyPlan, { canary }: ApplyRequest): string[] 
     ...rebuilt.map(({ name, peerURL }) => `set the peer URL of reinstalled node ${name} to ${peerURL}`),
     ...leaving.map((node) => `keep ${node} until the new nodes have joined`),
     'store the topology and update the agents',
+    ...reconfigured.map((node) => `send the lost configuration to ${node} again, if its data is intact`),
     ...(uploaders.length === 0 ? [] : [`send the S3 credentials to ${uploaders.join(', ')}`]),
     ...(notifiers.length === 0 ? [] : [`send the webhook configuration to ${notifiers.join(', ')}`]),
     ...plan.dropped.map((node) => `revoke the certificates of ${node} (irreversible)`),

@@ -6,6 +6,7 @@ import { quorum } from '@etcd-agent/etcd';
 import { adviceOn, stepsOf } from '../../../../base/advice/advice.js';
 import { coordinator } from '../../../../base/advice/coordinator.js';
 import { refusals } from '../../../../base/advice/refusals.js';
+import { applyCommand } from '../../../../base/advice/route.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
 import {
   hasData,
@@ -132,7 +133,17 @@ function notResumable(
   if (dataDir.kind === 'foreign') return [foreignData(node, dataDir.why)];
   const isWanted = !record.unwanted.includes(name);
   const hadData = record.completedAt !== undefined || everStarted.includes(name);
-  if (isWanted && hadData && !hasData(node) && !isRunning(node) && !isAwaitingRejoin(node, record)) {
+  const isMissing = isWanted && !hasData(node) && !isRunning(node) && !isAwaitingRejoin(node, record);
+  // Without a spec, the agent does not know its data directory, so the data may well be intact.
+  if (isMissing && record.completedAt !== undefined && spec.kind === 'none')
+    return [
+      {
+        node: name,
+        what: 'previously ran as a member of this cluster but has lost its configuration',
+        next: `if it still has its data: ${applyCommand()}\n${refusals.hostReinstalled({ node: name }).next}`,
+      },
+    ];
+  if (isMissing && hadData) {
     return [
       {
         node: name,

@@ -1,0 +1,104 @@
+import { execFileSync } from 'node:child_process';
+import type { MemberStatus } from '@etcd-agent/etcd';
+import { expect, test } from 'vitest';
+import { statusDocument } from './document.js';
+import type { EtcdctlFacts, MemberProbe, StatusFacts } from './facts.js';
+import { statusTable } from './table.js';
+
+function probe(index: number, change: Partial<MemberProbe> = {}, leader = '0'): MemberProbe {
+  const status = { memberId: `${index}`, leader, version: '3.5.30', raftTerm: '2', raftIndex: '9' };
+  return {
+    node: `etcd${index}`,
+    endpoint: `https://[::1]:${2379 + index}`,
+    isLocal: index === 0,
+    status: status as MemberStatus,
+    servesReads: true,
+    members: undefined,
+    alarms: [],
+    failure: undefined,
+    ...change,
+  };
+}
+
+const failing = (kind: 'unreachable' | 'tls' | 'deadline') => ({
+  servesReads: false,
+  failure: { kind, reason: kind },
+});
+const down = (index: number, kind: 'unreachable' | 'tls' = 'unreachable') =>
+  probe(index, { ...failing(kind), status: undefined });
+const etcdctl: EtcdctlFacts = {
+  program: '/usr/bin/etcdctl',
+  defaultsToV3: true,
+  files: { ca: '/ca', cert: '/cert', key: '/key', login: undefined },
+  hasProxy: false,
+  needsSudo: false,
+};
+const healthy: StatusFacts = {
+  hostname: 'host',
+  now: new Date('2030-01-01T00:00:00Z'),
+  stateDir: '/state',
+  serviceManager: 'systemd',
+  agentPid: 7,
+  identity: { cluster: 'prod', node: 'etcd0' },
+  token: undefined,
+  spec: { generation: 1, memberId: '0', cluster: { clusterId: 'c' }, etcd: { dataDir: '/data' } } as never,
+  dataDir: { kind: 'empty' },
+  service: { kind: 'active', pid: 8 },
+  probes: [probe(0), probe(1), probe(2)],
+  certificates: [],
+  activity: { pid: 7, action: null, pausedUntil: null, waiting: [] },
+  startBlocked: undefined,
+  isUnverified: false,
+  etcdctl,
+  configProblems: [],
+  stateProblems: [],
+};
+const documentOf = (change: Partial<StatusFacts>) => statusDocument({ ...healthy, ...change });
+
+test.each([
+  ['healthy', healthy.probes],
+  ['degraded', [down(0), probe(1), probe(2)]],
+  ['degraded', [probe(0, { alarms: ['NOSPACE'] }), probe(1), probe(2)]],
+  ['noQuorum', [probe(0, failing('deadline'), 'none'), down(1), down(2)]],
+  ['readsTimeOut', [0, 1, 2].map((index) => probe(index, failing('deadline')))],
+  ['unreachable', [down(0), down(1), down(2)]],
+  ['tlsFailure', [down(0, 'tls'), down(1, 'tls'), down(2)]],
+])('a cluster is reported as %s (case %#)', (health, probes) => {
+  const { cluster, next } = documentOf({ probes });
+  expect(cluster?.health).toBe(health);
+  expect(next).toEqual(health === 'healthy' ? [] : ['coordinator status']);
+});
+
+test('an expired certificate is named with the command that renews it', () => {
+  const certificates = [{ name: 'peer', sha256: '', notAfter: '2029-12-31T00:00:00.000Z' }];
+  expect(statusTable(documentOf({ certificates }))).toMatch(
+    /peer: EXPIRED at 2029-12-31.*coordinator certs renew/s,
+  );
+});
+
+test("the unit's refusal is shown with its remedy, and so is an unverified start", () => {
+  const document = documentOf({
+    startBlocked: 'the disk is not verified\nto override: touch FILE\n',
+    isUnverified: true,
+  });
+  expect(document.startBlocked).toEqual({
+    reason: 'the disk is not verified',
+    remedy: ['to override: touch FILE'],
+  });
+  expect(statusTable(document)).toMatch(/started without the agent.*is not verified\n +to override/s);
+});
+
+test('under sudo, the etcdctl command reads the password in the privileged shell and omits members that are down', () => {
+  const files = { ...etcdctl.files, login: '/login' };
+  const { command } = documentOf({
+    probes: [down(0), probe(1), probe(2)],
+    etcdctl: { ...etcdctl, files, needsSudo: true },
+  }).etcdctl!;
+  const words = execFileSync('sh', ['-c', command.replace(/^sudo/, "printf '%s\\n'")], { encoding: 'utf8' });
+  expect(words.trim().split('\n')).toEqual([
+    'sh',
+    '-c',
+    'ETCDCTL_ENDPOINTS="https://[::1]:2380,https://[::1]:2381" ETCDCTL_CACERT=/ca ETCDCTL_CERT=/cert ETCDCTL_KEY=/key ETCDCTL_USER="$(cat /login)" /usr/bin/etcdctl "$@"',
+    ...['etcdctl', 'endpoint', 'status', '-w', 'table'],
+  ]);
+});

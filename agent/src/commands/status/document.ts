@@ -1,0 +1,97 @@
+/** Builds the output of `etcd-agent status -o json`, from which the table is rendered too. */
+import { classifyExpiry, type ExpiryStatus } from '@etcd-agent/pki';
+import { certificateUse } from '@etcd-agent/protocol';
+import { etcdctlCommand } from './etcdctl-command.js';
+import type { StatusFacts } from './facts.js';
+import { type ClusterHealth, clusterHealth, memberHealth } from './health.js';
+
+export type StatusDocument = ReturnType<typeof statusDocument>;
+
+interface CertificateExpiry {
+  readonly name: string;
+  readonly notAfter: string;
+  readonly status: ExpiryStatus;
+}
+
+export function statusDocument(facts: StatusFacts) {
+  const { identity, token, spec, probes, activity, etcdctl } = facts;
+  const local = probes.find(({ isLocal }) => isLocal);
+  const cluster = probes.length === 0 ? null : clusterHealth(probes);
+  const certificates = certificateExpiry(facts);
+  const [reason, ...remedy] = (facts.startBlocked ?? '').split('\n').filter((line) => line.trim() !== '');
+  return {
+    apiVersion: 'etcd-agent/v1',
+    kind: 'AgentStatus',
+    hostname: facts.hostname,
+    running: facts.agentPid ?? null,
+    identity: identity === undefined ? null : { cluster: identity.cluster, node: identity.node },
+    joinToken: token === undefined ? null : { node: token.node, expiresAt: token.expiresAt },
+    spec:
+      spec === undefined
+        ? null
+        : { generation: spec.generation, memberId: spec.memberId, clusterId: spec.cluster.clusterId },
+    dataDir: spec === undefined ? null : { path: spec.etcd.dataDir, state: facts.dataDir?.kind ?? 'unknown' },
+    stateDir: facts.stateDir,
+    service: facts.service,
+    startBlocked: reason === undefined ? null : { reason, remedy },
+    unverifiedStart: facts.isUnverified,
+    member: local === undefined ? null : memberHealth(local),
+    cluster,
+    action: activity?.action ?? null,
+    pausedUntil: activity?.pausedUntil ?? null,
+    waiting: activity?.waiting ?? null,
+    certificates,
+    problems: [
+      ...facts.configProblems.map((problem) => `the agent cannot start: ${problem}`),
+      ...facts.stateProblems.map(({ what }) => what),
+    ],
+    etcdctl:
+      etcdctl === undefined || cluster === null
+        ? null
+        : { command: etcdctlCommand(etcdctl, probes), installed: etcdctl.program !== undefined },
+    next: [...localSteps(facts), ...coordinatorSteps(facts, cluster, certificates)],
+  };
+}
+
+/** Sorted by expiry. A previous CA is omitted, because nothing on this node depends on it. */
+function certificateExpiry({ certificates, now }: StatusFacts): CertificateExpiry[] {
+  return certificates
+    .filter(({ name }) => certificateUse(name) !== 'previous')
+    .map(({ name, notBefore, notAfter }) => {
+      const life = {
+        notBefore: notBefore === undefined ? undefined : new Date(notBefore),
+        notAfter: new Date(notAfter),
+      };
+      return { name, notAfter, status: classifyExpiry(life, now) };
+    })
+    .sort((a, b) => a.notAfter.localeCompare(b.notAfter));
+}
+
+function localSteps(facts: StatusFacts): string[] {
+  const { agentPid, configProblems, stateProblems, service, spec } = facts;
+  const isSystemd = facts.serviceManager === 'systemd';
+  const start = isSystemd ? 'systemctl restart etcd-agent' : 'etcd-agent run';
+  const steps = stateProblems.map(({ next }) => next);
+  if (configProblems.length > 0)
+    steps.unshift(`correct the agent's configuration${agentPid === undefined ? `, then: ${start}` : ''}`);
+  else if (agentPid === undefined && !steps.some((step) => step.includes(start)))
+    steps.unshift(isSystemd ? `${start} || journalctl -u etcd-agent -n 20` : start);
+  if (isSystemd && spec !== undefined && service.kind !== 'active') steps.push('journalctl -u etcd -n 20');
+  return steps;
+}
+
+function coordinatorSteps(
+  { identity, agentPid, activity }: StatusFacts,
+  cluster: ClusterHealth | null,
+  certificates: readonly CertificateExpiry[],
+): string[] {
+  const isWaiting = agentPid !== undefined && Boolean(activity?.waiting.length);
+  const expiring = certificates.filter(({ status }) => status !== 'good');
+  const hasUse = (use: string) => expiring.some(({ name }) => certificateUse(name) === use);
+  return [
+    ...(hasUse('current') ? ['coordinator certs renew'] : []),
+    ...(hasUse('loaded') ? ['coordinator restart --pending'] : []),
+    ...(cluster !== null && cluster.health !== 'healthy' ? ['coordinator status'] : []),
+    ...(isWaiting && identity !== undefined ? [`coordinator explain ${identity.node}`] : []),
+  ];
+}

@@ -1,0 +1,116 @@
+/** Collects the input for `statusDocument`. Anything that cannot be read is omitted, so that the rest is still shown. */
+import { hostname } from 'node:os';
+import { dirname, join } from 'node:path';
+import { featuresOf, parseEtcdVersion } from '@etcd-agent/etcd';
+import {
+  linuxFiles,
+  plainEnvironment,
+  proxyVariablesIn,
+  supervisedProcess,
+  systemdServices,
+} from '@etcd-agent/platform';
+import type { ServiceStateView } from '@etcd-agent/protocol';
+import {
+  type ClientCredentials,
+  clientCredentials,
+  credentialFiles,
+} from '../../certificates/client-certificate.js';
+import { certificateViews } from '../../certificates/node-keys.js';
+import type { AgentHost } from '../../host/agent-host.js';
+import {
+  type ConfigReading,
+  type ConfigSources,
+  pathsOf,
+  problemText,
+  serviceManagerOf,
+} from '../../host/config.js';
+import { lostSpecText } from '../../host/state/lost-spec.js';
+import { StateError } from '../../host/state/state-file.js';
+import { etcdProgram } from '../../member/binary/etcd-program.js';
+import { viewService } from '../../member/service/view-service.js';
+import { activityFile } from '../../reconciler/watchdog/activity-report.js';
+import type { EtcdctlFacts, StatusFacts } from './facts.js';
+import { queryMembers } from './query-members.js';
+import type { StoredState } from './read-state.js';
+
+type Host = Pick<AgentHost, 'config' | 'files' | 'paths'> & {
+  readonly services: Pick<AgentHost['services'], 'kind'>;
+};
+
+export async function observeStatus(
+  { config, problems }: ConfigReading,
+  state: StoredState,
+  environment: ConfigSources['environment'],
+): Promise<StatusFacts> {
+  const { agentPid, identity, token, spec, dataDir } = state;
+  const files = linuxFiles;
+  const paths = pathsOf(config);
+  const host: Host = { config, files, paths, services: { kind: serviceManagerOf(config) } };
+  const credentials = await clientCredentials(host).catch(() => undefined);
+  const [service, probes, certificates, activity, startBlocked, isUnverified, etcdctl] = await Promise.all([
+    observeService(host),
+    credentials && queryMembers(host, spec, credentials),
+    certificateViews({ files, paths, store: { identity: async () => identity } }).catch(() => []),
+    activityFile(host).read(),
+    files.readText(join(paths.runDir, 'start-blocked')).catch(() => undefined),
+    files.exists(join(paths.runDir, 'unverified-start')).catch(() => false),
+    credentials && observeEtcdctl(host, credentials, spec?.etcd.version, environment),
+  ]);
+  return {
+    hostname: hostname(),
+    now: new Date(),
+    stateDir: config.stateDir,
+    serviceManager: host.services.kind,
+    agentPid,
+    identity,
+    token,
+    spec,
+    dataDir,
+    service,
+    probes: probes ?? [],
+    certificates,
+    activity: activity?.pid === agentPid ? activity : undefined,
+    startBlocked,
+    isUnverified,
+    etcdctl,
+    configProblems: problems.map(problemText),
+    stateProblems: [
+      ...state.errors.map((error) => ({
+        what: error.message,
+        next: error instanceof StateError ? error.next : `ls -ld ${error.path}`,
+      })),
+      ...(state.isSpecLost
+        ? [{ what: lostSpecText, next: 'coordinator apply -f FILE   # sends the configuration again' }]
+        : []),
+    ],
+  };
+}
+
+/** Does not open the process supervisor, which would restart etcd. */
+async function observeService({ services, files, paths }: Host): Promise<ServiceStateView> {
+  if (services.kind === 'systemd') return viewService(await systemdServices().observe());
+  return supervisedProcess(files, paths.processState).then(
+    (child) => (child === undefined ? { kind: 'inactive' } : { kind: 'active', pid: child.pid }),
+    (error: Error) => ({ kind: 'unknown', detail: error.message }),
+  );
+}
+
+async function observeEtcdctl(
+  host: Host,
+  credentials: ClientCredentials,
+  etcdVersion: string | undefined,
+  environment: ConfigSources['environment'],
+): Promise<EtcdctlFacts> {
+  const directories = [dirname(await etcdProgram(host)), ...plainEnvironment.PATH!.split(':')];
+  const candidates = directories.map((directory) => join(directory, 'etcdctl'));
+  const exist = await Promise.all(candidates.map((path) => host.files.exists(path)));
+  // Only the etcdctl in etcd's own directory is known to have etcd's version.
+  const version = exist[0] ? parseEtcdVersion(etcdVersion ?? '') : undefined;
+  return {
+    program: candidates.find((_, at) => exist[at]),
+    defaultsToV3: version !== undefined && featuresOf(version).etcdctlApiDefault === 3,
+    files: await credentialFiles(host, credentials),
+    hasProxy: proxyVariablesIn(environment).length > 0,
+    needsSudo: environment.SUDO_USER !== undefined,
+  };
+}

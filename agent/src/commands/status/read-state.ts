@@ -1,0 +1,64 @@
+/** Reads the agent's state files one by one, so that a damaged file does not hide the others. */
+import { FileError, linuxFiles, lockHolder } from '@etcd-agent/platform';
+import type { DataDirView, JoinToken, MemberSpec } from '@etcd-agent/protocol';
+import { readTakeover } from '../../adopt/journal.js';
+import { type AgentConfig, pathsOf } from '../../host/config.js';
+import { hasLostSpec } from '../../host/state/lost-spec.js';
+import { HealStore } from '../../host/state/memory.js';
+import { StateError } from '../../host/state/state-file.js';
+import { Store, type StoredIdentity } from '../../host/state/store.js';
+import { effectiveSpec } from '../../member/config/effective-spec.js';
+import { classifyDataDir } from '../../member/data/data-dir.js';
+
+export interface StoredState {
+  readonly agentPid: number | undefined;
+  readonly identity: StoredIdentity | undefined;
+  readonly token: JoinToken | undefined;
+  readonly spec: MemberSpec | undefined;
+  readonly isSpecLost: boolean;
+  readonly dataDir: DataDirView | undefined;
+  /** One error for each file that is damaged or unreadable. */
+  readonly errors: readonly (StateError | FileError)[];
+}
+
+/** Throws only if the state directory itself is inaccessible. */
+export async function readState(config: AgentConfig): Promise<StoredState> {
+  const paths = pathsOf(config);
+  const store = new Store(linuxFiles, paths);
+  const heal = new HealStore(linuxFiles, paths);
+  const holder = await lockHolder(paths.lock).catch((error: unknown) => {
+    const isDenied = error instanceof FileError && error.code === 'EACCES';
+    throw isDenied ? Object.assign(error, { next: 'sudo etcd-agent status' }) : error;
+  });
+  const errors = new Map<string, StateError | FileError>();
+  const orUndefined = <T>(reading: Promise<T>): Promise<T | undefined> =>
+    reading.catch((error: unknown) => {
+      if (!(error instanceof StateError || error instanceof FileError)) throw error;
+      errors.set(error.path, error);
+      return undefined;
+    });
+  const identity = await orUndefined(store.identity());
+  const token = await orUndefined(store.joinToken());
+  const stored = await orUndefined(store.spec());
+  const record = await orUndefined(store.dataDirRecord());
+  // Only the errors of these files matter here.
+  await orUndefined(store.trial());
+  await orUndefined(store.pendingEnrolment());
+  await orUndefined(heal.read());
+  await orUndefined(heal.journal());
+  await orUndefined(heal.remembered());
+  await orUndefined(readTakeover({ files: linuxFiles, paths }));
+  const effective = await orUndefined(effectiveSpec({ store, heal }));
+  return {
+    agentPid: holder?.pid,
+    identity,
+    token,
+    spec: effective ?? stored,
+    isSpecLost: (await orUndefined(hasLostSpec({ store }))) ?? false,
+    // Without the current member ID, the WAL of a repaired member would be reported as foreign.
+    dataDir:
+      effective &&
+      (await orUndefined(classifyDataDir(linuxFiles, effective.etcd, { record, spec: effective }))),
+    errors: [...errors.values()],
+  };
+}

@@ -1,0 +1,42 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createAuthority } from '@etcd-agent/pki';
+import { linuxFiles, silentLogger, systemClock } from '@etcd-agent/platform';
+import { expect, test } from 'vitest';
+import type { Assessment } from '../../heal/assessment.js';
+import { observed } from '../../heal/plan/testdata/observed-states.js';
+import type { AgentHost } from '../../host/agent-host.js';
+import { configSchema, pathsOf } from '../../host/config.js';
+import { Store } from '../../host/state/store.js';
+import { ActivityReport } from './activity-report.js';
+
+test('the status line stops saying healthy as soon as a stored certificate expires', async ({
+  onTestFinished,
+}) => {
+  const dir = mkdtempSync(join(tmpdir(), 'activity-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const paths = pathsOf(configSchema.parse({ stateDir: join(dir, 'state'), runDir: join(dir, 'run') }));
+  const store = new Store(linuxFiles, paths);
+  await store.prepare();
+  let now = new Date();
+  const key = { algo: 'ecdsa', size: 256 } as const;
+  const { certificate } = await createAuthority({ subject: { CN: 'ca', names: [] }, key, expiry: '1h', now });
+  writeFileSync(join(paths.certificatesDir, 'peer-ca.pem'), certificate);
+  const clock = { ...systemClock, now: () => now };
+  const host = { store, paths, clock, files: linuxFiles, log: silentLogger } as unknown as AgentHost;
+  const assessment = {
+    spec: { generation: 1 },
+    observed: observed(),
+    plan: { waiting: [] },
+  } as unknown as Assessment;
+  const loops = { healer: { lastAssessment: () => assessment }, waiting: () => [] };
+  const report = new ActivityReport(host, loops, () => ({ cluster: 'prod', node: 'etcd2' }));
+  report.start();
+  await report.close();
+
+  expect(report.statusLine()).toMatch(/: healthy$/);
+  now = new Date(now.getTime() + 2 * 3_600_000);
+  expect(report.statusLine()).toContain('expired certificates (peer CA)');
+  expect(report.statusLine()).not.toContain('healthy');
+});

@@ -1,0 +1,116 @@
+/**
+ * Reports what the running agent is doing: as the status line for systemd, and as a file in the run directory for
+ * `etcd-agent status`. The file is written only when its content changes, so an idle agent writes nothing.
+ */
+import { certificateUse, type NodeObservation } from '@etcd-agent/protocol';
+import * as z from 'zod';
+import { certificateViews } from '../../certificates/node-keys.js';
+import type { Assessment } from '../../heal/assessment.js';
+import type { AgentHost } from '../../host/agent-host.js';
+import { Loop } from '../../host/loop.js';
+import { hasLostSpec } from '../../host/state/lost-spec.js';
+import { StateFile } from '../../host/state/state-file.js';
+import { type StatusFacts, statusLine } from './status-line.js';
+
+const everyMs = 2_000;
+/** Unexpired certificates are read rarely, because their expiry time is known. */
+const certificatesMs = 60_000;
+
+const activitySchema = z.object({
+  /** Identifies a file that a killed agent has left behind. */
+  pid: z.int(),
+  /** The repair or healing step in progress. */
+  action: z.string().nullable(),
+  pausedUntil: z.string().nullable(),
+  waiting: z.array(z.object({ rule: z.string(), reason: z.string() })),
+});
+export type Activity = z.infer<typeof activitySchema>;
+
+export function activityFile({ files, paths }: Pick<AgentHost, 'files' | 'paths'>): StateFile<Activity> {
+  return new StateFile(files, paths.activity, {
+    schema: activitySchema,
+    onDamage: 'absent',
+    onReadError: 'absent',
+  });
+}
+
+interface Loops {
+  readonly healer: { lastAssessment(): Assessment | undefined };
+  waiting(): StatusFacts['waiting'];
+}
+
+export class ActivityReport {
+  private readonly loop = new Loop();
+  private certificates: NodeObservation['certificates'] = [];
+  private certificatesAtMs = Number.NEGATIVE_INFINITY;
+  private isSpecLost = false;
+  private written = '';
+
+  constructor(
+    private readonly host: AgentHost,
+    private readonly loops: Loops,
+    private readonly identity: () => StatusFacts['identity'],
+  ) {}
+
+  start(): void {
+    this.loop.start(this.host.clock, {
+      iterate: () => this.update(),
+      delayMs: () => everyMs,
+      onError: (error) => this.host.log.debug({ err: error }, "cannot report the agent's activity"),
+    });
+  }
+
+  close(): Promise<void> {
+    return this.loop.close();
+  }
+
+  statusLine(): string {
+    const seen = this.loops.healer.lastAssessment();
+    return statusLine({
+      identity: this.identity(),
+      seen,
+      waiting: this.loops.waiting(),
+      expired: this.expired(),
+      isSpecLost: this.isSpecLost && seen === undefined,
+    });
+  }
+
+  /** A previous CA is still trusted during a rotation, but nothing on this node depends on it. */
+  private expired(): string[] {
+    const nowMs = this.host.clock.now().getTime();
+    return this.certificates
+      .filter(({ name, notAfter }) => certificateUse(name) !== 'previous' && Date.parse(notAfter) <= nowMs)
+      .map(({ name }) => name);
+  }
+
+  private async update(): Promise<void> {
+    const { host } = this;
+    const nowMs = host.clock.monotonicMs();
+    const isConfigured = this.loops.healer.lastAssessment() !== undefined;
+    if (nowMs - this.certificatesAtMs >= certificatesMs || this.expired().length > 0) {
+      this.certificatesAtMs = nowMs;
+      this.certificates = await certificateViews(host).catch(() => this.certificates);
+    }
+    this.isSpecLost = !isConfigured && (await hasLostSpec(host));
+    const text = JSON.stringify(this.activity());
+    if (text === this.written) return;
+    // Only root may read it, because a wait can name the applications' key prefixes.
+    await host.files.writeAtomic(host.paths.activity, text, { mode: 0o600, volatile: true });
+    this.written = text;
+  }
+
+  private activity(): Activity {
+    const { observed, plan } = this.loops.healer.lastAssessment() ?? {};
+    const repair = observed?.journal && `repairing, ${observed.journal.stage} (${observed.journal.rule})`;
+    const step = plan?.decision && `${plan.decision.step.kind}: ${plan.decision.why}`;
+    return {
+      pid: process.pid,
+      action: repair ?? step ?? null,
+      pausedUntil: observed?.pause?.until ?? null,
+      waiting: [...(plan?.waiting ?? []), ...this.loops.waiting()].map(({ rule, reason }) => ({
+        rule,
+        reason,
+      })),
+    };
+  }
+}
