@@ -2,7 +2,7 @@
  * Accepts RPC and enrolment connections. The caller's role is derived from its TLS certificate, and that role alone
  * determines which methods the caller may use. The agent never trusts a sender name supplied in a message.
  */
-import { certificatePem, createAuthority, readCertificate } from '@etcd-agent/pki';
+import { type Certificate, certificatePem, createAuthority, readCertificate } from '@etcd-agent/pki';
 import {
   type Admission,
   type LinkChannel,
@@ -16,6 +16,7 @@ import {
 import {
   type CallerRole,
   callerRole,
+  closeCodes,
   identityOf,
   limits,
   linkPaths,
@@ -38,11 +39,16 @@ export interface Caller {
   readonly channel: LinkChannel;
 }
 
+interface Peer {
+  readonly name: string;
+  readonly certificate: Certificate;
+}
+
 export interface AgentListener {
   readonly port: number;
   /**
-   * Sets which other agents are allowed to connect. `agents` comes from the member spec, and is undefined until this
-   * node has received one.
+   * Sets which other agents are allowed to connect, and closes the connections of all others. `agents` comes from the
+   * member spec, and is undefined until this node has received one.
    */
   trustPeers(agents: readonly SpecAgent[] | undefined): void;
   /** Sets the TLS certificate and key that the agent uses for new connections. */
@@ -67,6 +73,7 @@ export async function openListener(
   let identity = stored;
   let peers: readonly SpecAgent[] | undefined;
   let enrolments = 0;
+  const connectedPeers = new Map<LinkChannel, Peer>();
 
   const server: LinkServer = await listenLink({
     host: hostOf(config.listen),
@@ -86,6 +93,8 @@ export async function openListener(
     port: server.port,
     trustPeers: (agents) => {
       peers = agents;
+      for (const [channel, peer] of connectedPeers)
+        if (!isTrusted(peer)) channel.close(closeCodes.unauthenticated, outdated(peer));
     },
     showIdentity,
     close: () => server.close(),
@@ -121,19 +130,21 @@ export async function openListener(
         reason: `the client certificate grants no role in cluster ${identity.cluster}`,
       };
     }
-    const isKnown = (peer: SpecAgent) => peer.name === claimed.name && isCurrent(certificate, peer);
-    if (role === 'peer' && peers?.some(isKnown) === false) {
-      return {
-        kind: 'refuse',
-        status: 403,
-        reason: `${claimed.name} presented an outdated certificate`,
-      };
-    }
+    const peer: Peer = { name: claimed.name, certificate };
+    if (role === 'peer' && !isTrusted(peer)) return { kind: 'refuse', status: 403, reason: outdated(peer) };
     return {
       kind: 'admit',
       subprotocol: subprotocols.link,
-      serve: (channel) => events.serve({ role, name: claimed.name, channel }),
+      serve: (channel) => {
+        if (role === 'peer') connectedPeers.set(channel, peer);
+        channel.onClose(() => connectedPeers.delete(channel));
+        events.serve({ role, name: claimed.name, channel });
+      },
     };
+  }
+
+  function isTrusted({ name, certificate }: Peer): boolean {
+    return peers?.some((agent) => agent.name === name && isCurrent(certificate, agent)) ?? true;
   }
 
   function admitToEnrolment(_arrival: UpgradeRequest): Admission {
@@ -170,6 +181,10 @@ export async function openListener(
       'connection rejected',
     );
   }
+}
+
+function outdated({ name }: Peer): string {
+  return `${name} presented an outdated certificate`;
 }
 
 function serverIdentityOf({ certificate, key, agentCa }: StoredIdentity): ServerIdentity {

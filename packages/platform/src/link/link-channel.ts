@@ -27,6 +27,7 @@ export interface LinkChannel {
   send(text: string, attachment?: Uint8Array): void;
   onFrame(listener: (text: string, attachment?: Uint8Array) => void): void;
   onClose(listener: (code: number, reason: string) => void): void;
+  /** Discards any further frames. The peer could otherwise keep sending them until it acknowledges the close. */
   close(code: number, reason: string): void;
 }
 
@@ -54,9 +55,11 @@ export function createLinkChannel(ws: WebSocket, socket: TLSSocket, limits: Link
   const early: [string, Uint8Array | undefined][] = [];
   let frame = (text: string, attachment?: Uint8Array): void => void early.push([text, attachment]);
   let ended: { code: number; reason: string } | undefined;
+  let isClosing = false;
   const closeListeners: ((code: number, reason: string) => void)[] = [];
 
   ws.on('message', (data, isBinary) => {
+    if (isClosing) return;
     if (!isBinary) return frame(data.toString());
     const bytes = data as Buffer;
     const separator = bytes.indexOf(0);
@@ -114,6 +117,7 @@ export function createLinkChannel(ws: WebSocket, socket: TLSSocket, limits: Link
       else closeListeners.push(listener);
     },
     close(code, reason) {
+      isClosing = true;
       ws.close(code, reason.slice(0, 120));
     },
   };

@@ -193,5 +193,7 @@ function refuse(socket: Duplex, status: keyof typeof phrases, reason: string): v
   socket.end(
     `HTTP/1.1 ${status} ${phrases[status]}\r\n${dateHeader()}\r\nConnection: close\r\nContent-Type: text/plain; charset=utf-8\r\n` +
       `Content-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`,
+    // No HTTP timeout applies after an upgrade request, so a client that never closes would keep its connection slot.
+    () => socket.destroy(),
   );
 }

@@ -4,7 +4,7 @@ import { createServer } from 'node:https';
 import { type AddressInfo, connect as connectTcp, Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { TLSSocket } from 'node:tls';
+import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import type { LinkChannel, LinkLimits } from './link-channel.js';
@@ -215,6 +215,40 @@ it('a client that never finishes the handshake is dropped at the configured time
   const socket = connectTcp(running!.port, '127.0.0.1');
   await new Promise((resolve) => socket.once('close', resolve).resume());
   expect(setSocketTimeout.mock.calls.map(([ms]) => ms)).toContain(shortHandshakeLimits.handshakeMsMax);
+});
+
+it.each([
+  ['an upgrade', 'Connection: Upgrade\r\nUpgrade: websocket\r\n', 401],
+  ['a plain request', '', 426],
+])(
+  'clients that stay connected after %s is refused do not use up the connection limit',
+  async (_what, headers, status) => {
+    await serve();
+    const { host, port } = options();
+    for (let n = 0; n < limits.connectionsMax; n += 1) {
+      const tcp = connectTcp({ host, port, allowHalfOpen: true });
+      onTestFinished(() => void tcp.destroy());
+      const socket = connectTls({ socket: tcp, rejectUnauthorized: false }).setEncoding('utf8');
+      socket.write(`GET /link HTTP/1.1\r\nHost: agent\r\n${headers}\r\n`);
+      let response = '';
+      socket.on('data', (text) => {
+        response += text;
+      });
+      await new Promise((resolve, reject) => socket.on('error', reject).once('end', resolve));
+      expect(response).toContain(`HTTP/1.1 ${status} `);
+    }
+    await dialLink(options());
+  },
+);
+
+it('a closed channel delivers no frame that the client sends before it acknowledges the close', async () => {
+  const { ws, channel } = await rawClient();
+  const frames: string[] = [];
+  channel.onFrame((text) => frames.push(text));
+  channel.close(1001, '');
+  ws.send('late');
+  await new Promise((resolve) => channel.onClose(resolve));
+  expect(frames).toEqual([]);
 });
 
 /** Starts the listener. `arrived` resolves with the first accepted channel. */
