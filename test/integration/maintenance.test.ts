@@ -1,4 +1,5 @@
 /** Automatic maintenance against real etcd with a small quota. */
+import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connectEtcd, type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
@@ -253,6 +254,11 @@ describe(`three members with etcd ${version}`, () => {
     await site.allWaitFor('quotaFull');
     expectExit(await site.cluster.coordinator(['status']), 3, ' data list /hoard/');
     expectExit(await site.cluster.coordinator(['data', 'list', '/hoard/']), 0);
+    const file = join(site.cluster.dir, 'bundle.tar.gz');
+    await site.cluster.must(['support-bundle', file]);
+    const bundle = execFileSync('tar', ['xzOf', file], { encoding: 'utf8', maxBuffer: 64 * 1024 ** 2 });
+    expect(bundle).toContain('largest prefixes');
+    expect(bundle.match(/.*(hoard|\/busy\/).*/g)).toBeNull();
 
     // An active agent polls at least twice a second, so a loop would add many steps.
     await waitFor(

@@ -230,6 +230,7 @@ export {
   formatGuardReasons,
   isRefusalMessage,
   parseStepMessage,
+  prefixListIntro,
   refusedByGuardsMessage,
   refusedRequestMessage,
   stepMessage,

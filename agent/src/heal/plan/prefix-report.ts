@@ -1,6 +1,6 @@
 /** Formats the largest key prefixes for an event and for the coordinator's advice. */
 import type { LargestPrefixes, PrefixUsage } from '@etcd-agent/etcd';
-import { type Evidence, sizeText } from '@etcd-agent/protocol';
+import { type Evidence, prefixListIntro, sizeText } from '@etcd-agent/protocol';
 
 export interface PrefixReport {
   readonly text: string;
@@ -20,7 +20,7 @@ export function prefixReport({ prefixes, complete }: LargestPrefixes): PrefixRep
   const entries = prefixes.map((each) => `${each.prefix} (${usageText(each)})`);
   while (entries.join(', ').length > textLengthMax) entries.pop();
   return {
-    text: `largest prefixes${complete ? '' : ' in an incomplete scan'} by live data, without history: ${entries.join(', ')}`,
+    text: `largest prefixes${complete ? '' : ' in an incomplete scan'} ${prefixListIntro}${entries.join(', ')}`,
     evidence: Object.fromEntries(
       prefixes.slice(0, 3).flatMap((each, at) => [
         [`prefix${at + 1}`, each.prefix],

@@ -16,6 +16,9 @@ export function parseStepMessage(message: string): { readonly step: string; read
   return { step, detail };
 }
 
+/** Precedes the list of an application's key prefixes, which ends its message. Support bundles omit the list. */
+export const prefixListIntro = 'by live data, without history: ';
+
 /** Lists safety checks, as in `quorum: 1 of 3 ...; paused: ...`. */
 export function formatGuardReasons(guards: readonly GuardView[]): string {
   return guards.map(({ guard, reason }) => `${guard}: ${reason}`).join('; ');

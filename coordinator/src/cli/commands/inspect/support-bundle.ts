@@ -20,6 +20,7 @@ import { version } from '../../../version.js';
 import type { Options } from '../../definitions/index.js';
 import { statusDocument } from '../../output/status.js';
 import { table } from '../../output/table.js';
+import { redactKeyPrefixes, redactKeyPrefixField } from './redact-key-prefixes.js';
 
 export async function supportBundle(
   { stateDir, progress }: CommandContext,
@@ -109,7 +110,7 @@ async function filesOfNode(link: NodeLink): Promise<{ version: string; files: re
   const { name } = link.nodeAddress;
   const log = async (of: 'agent' | 'etcd') => {
     const read = await orWhyNot(() => link.call('logs.read', { of, bytesMax: logBytesMax }));
-    return 'text' in read ? read.text : json(read);
+    return 'text' in read ? redactKeyPrefixes(read.text) : json(read);
   };
   const [observation, healing, recent, agentLog, etcdLog] = await Promise.all([
     orWhyNot(() => link.call('node.observe', {})),
@@ -119,7 +120,9 @@ async function filesOfNode(link: NodeLink): Promise<{ version: string; files: re
     log('etcd'),
   ]);
   const events =
-    'events' in recent ? recent.events.map((event) => `${JSON.stringify(event)}\n`).join('') : json(recent);
+    'events' in recent
+      ? recent.events.map((event) => `${JSON.stringify(event, redactKeyPrefixField)}\n`).join('')
+      : json(recent);
   const file = (path: string, what: string, text: string) => ({ path: `${name}/${path}`, what, text });
   return {
     version: link.hello.version,
@@ -142,7 +145,7 @@ async function orWhyNot<T extends object>(ask: () => Promise<T>): Promise<T | { 
 }
 
 function json(value: unknown): string {
-  return `${JSON.stringify(value, null, 2)}\n`;
+  return `${JSON.stringify(value, redactKeyPrefixField, 2)}\n`;
 }
 
 /**
