@@ -112,9 +112,11 @@ function defineTests(lab: Lab): void {
     test('a full volume stops etcd, which resumes as the same member once space is freed', async () => {
       await world.round(async () => {
         await host().run('dd', 'if=/dev/zero', `of=${dataDir}/filler`, 'bs=1M');
-        await until('etcd.service fails', 60_000, async () => {
-          const state = await property(host(), 'etcd', 'ActiveState');
-          return state === 'failed' ? { value: state } : { notYet: state };
+        // The unit need not fail: a slow etcd stays below the start limit, and the agent restarts a failed one.
+        await until('etcd exits because the disk is full', 120_000, async () => {
+          const log = await host().must('journalctl', '-u', 'etcd', '-n', '2000', '-o', 'cat');
+          const hasExited = /no space left on device.*Main process exited/s.test(log);
+          return hasExited ? { value: undefined } : { notYet: log.slice(-500) };
         });
         await waitForExplanation(lab, host(), /space/);
         await host().must('rm', `${dataDir}/filler`);
