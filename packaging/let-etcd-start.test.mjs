@@ -39,16 +39,20 @@ function settings(text) {
   return text.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
 }
 
-const isClearanceCondition = (line) => line.includes('clear%%ed');
+const isClearanceCondition = (line) => / (wait|check|fallback|stopping|stopped)$/.test(line);
 
 test("removing the agent package lets etcd start without the agent's approval, but still not on an empty data directory", () => {
   writeFileSync(dropIn, written());
   writeFileSync(clearance, '');
-  expect(settings(written()).filter(isClearanceCondition)).toHaveLength(6);
+  expect(settings(written()).filter(isClearanceCondition)).toHaveLength(5);
   expect(remove(false)).toContain('etcd starts without an agent');
   const after = readFileSync(dropIn, 'utf8');
-  expect(settings(after)).toEqual(settings(written()).filter((line) => !isClearanceCondition(line)));
-  expect(after).toMatch(/^ExecStartPre=\+.*\/wal"\/\*\.wal;.*may-start-empty"/m);
+  expect(settings(after)).toEqual([
+    ...settings(written()).filter((line) => !isClearanceCondition(line)),
+    ...['[Unit]', 'RequiresMountsFor=/var/lib/etcd/default.etcd', 'StartLimitIntervalSec=0'],
+    ...['[Service]', 'Restart=always', 'RestartSec=2s'],
+  ]);
+  expect(after).toMatch(/^ExecStartPre=\+.* check-data$/m);
   // Still known as the agent's own, for the agent that may come back.
   expect(after.split('\n')[0]).toBe(written().split('\n')[0]);
 });

@@ -44,6 +44,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/hosts/adopt-other-unit.test.ts': 290,
   'test/hosts/adopt-pigsty.test.ts': 310,
   'test/hosts/adopt-runbook.test.ts': 420,
+  'test/hosts/boot.test.ts': 420,
   'test/hosts/data-safety.test.ts': 330,
   'test/hosts/el-glibc.test.ts': 70,
   'test/hosts/etcd-install.test.ts': 120,

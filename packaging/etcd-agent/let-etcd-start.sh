@@ -1,6 +1,6 @@
 # etcd's drop-in requires the agent to verify the disk after every boot. Remove that condition
-# so that etcd can start without an agent, but keep the guard against starting on an empty data directory. A reinstalled
-# agent restores the condition when it starts.
+# and let systemd retry, so that etcd can start without an agent. Keep the guard against starting on an empty data
+# directory. A reinstalled agent restores the condition when it starts.
 let_etcd_start() {
     umask 022
     dropin=/etc/systemd/system/etcd.service.d/zz-etcd-agent.conf
@@ -16,7 +16,7 @@ let_etcd_start() {
     note='# Disk verification is disabled because the etcd-agent package was removed.'
     {
         sed -n 1p "$dropin" && echo "$note" &&
-            sed -e 1d -e '/^# BEGIN disk verification/,/^# END disk verification/d' \
+            sed -e 1d -e '/^# BEGIN disk verification/,/^# END disk verification/d' -e 's/^#without-agent: //' \
                 -e '\|^# The agent makes this|d' -e '\|^ConditionPathExists=/|d' \
                 -e '\|^# The agent creates this file|d' -e '\|^# Check that the write-ahead log|d' \
                 -e '\|^# And the log must be|d' -e '\|^ExecCondition=.*read -r boot|d' "$dropin"
@@ -27,5 +27,5 @@ let_etcd_start() {
     fi
     echo 'etcd will stay stopped because the agent has not verified its disk. If the disk is stale, starting etcd'
     echo 'could lose acknowledged writes. To start it anyway:'
-    echo "  mv $target $dropin && systemctl daemon-reload && systemctl start etcd"
+    echo "  mv $target $dropin && systemctl daemon-reload && systemctl restart etcd"
 }

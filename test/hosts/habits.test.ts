@@ -70,7 +70,9 @@ function defineTests(lab: Lab): void {
     expect((await host.run('timeout', '30', 'systemctl', 'start', 'etcd')).code).toBe(1);
     await host.must('journalctl', '--sync');
     const { stdout } = await host.run('systemctl', 'status', '--full', '--no-pager', 'etcd');
-    expect(stdout).toMatch(new RegExp(`\\]: refusing to start etcd: .*${reason}.*\\n.*\\]: next: .*${next}`));
+    expect(stdout).toMatch(
+      new RegExp(`\\]: refusing to start etcd: .*${reason}(.*\\n){1,3}.*\\]: .*${next}`),
+    );
     await expectRefused(host);
     expect(await property(host, 'etcd', 'NRestarts')).toBe('0');
   }
@@ -186,12 +188,12 @@ function defineTests(lab: Lab): void {
       await sh(etcd2, 'systemctl start etcd; systemctl is-active etcd; systemctl start etcd-agent');
     });
 
-    test('after a reboot, etcd.service is inactive rather than failed, and a start is refused until the agent runs', async () => {
+    test('after a reboot, the start of etcd stays pending until the agent runs', async () => {
       await etcd2.must('systemctl', 'disable', 'etcd-agent');
       await etcd2.shutDown();
       await etcd2.boot();
-      expect(await property(etcd2, 'etcd', 'ActiveState')).toBe('inactive');
-      await expectStartFails(etcd2, 'since the host booted', 'systemctl start etcd-agent');
+      expect(await property(etcd2, 'etcd', 'ActiveState')).toBe('activating');
+      await expectRefused(etcd2);
       await sh(
         etcd2,
         'systemctl enable --now --no-block etcd-agent; systemctl start etcd; systemctl is-active etcd',
@@ -217,7 +219,7 @@ function defineTests(lab: Lab): void {
       await coordinator('heal', 'pause', '--for', '1h', '--reason', 'test');
       await stopAndRollBack(etcd1);
       const [atMs, before] = [Date.now(), treeHash(etcd1.path(dataDir))];
-      await expectStartFails(etcd1, 'has changed since etcd last ran', 'coordinator status');
+      await expectStartFails(etcd1, 'has changed since etcd last ran', 'next: etcd-agent status');
       await coordinator('heal', 'resume');
       ids = await until('etcd1 is replaced', 120_000, async () => {
         const now = await waitForHealthyCluster(lab);

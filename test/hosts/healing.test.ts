@@ -21,7 +21,7 @@ import {
 } from './lab/operator.js';
 import { hostNames } from './lab/paths.js';
 import { repairFile, waitForRepairStage } from './lab/repair.js';
-import { asExpected, expectRefused, kill, mainPid, property } from './lab/services.js';
+import { asExpected, expectRefused, kill, mainPid, property, skipGracePeriod } from './lab/services.js';
 
 const dataDir = '/var/lib/etcd/default.etcd';
 const copy = '/var/lib/etcd/copy';
@@ -123,6 +123,8 @@ function defineTests(lab: Lab): void {
           'StartLimitIntervalSec=60',
           'StartLimitBurst=3',
           'ConditionPathExists=',
+          ...['DefaultDependencies=no', 'Requires=sysinit.target', 'After=sysinit.target basic.target'],
+          ...['Conflicts=shutdown.target', 'Before=shutdown.target'],
           'Type=notify',
           // These reset the base unit's values. The agent's own values follow.
           ...[
@@ -138,16 +140,11 @@ function defineTests(lab: Lab): void {
           expect.stringMatching(/^UnsetEnvironment=.*https_proxy/),
           expect.stringMatching(/^UnsetEnvironment=.*ETCD_CONFIG_FILE/),
           'DynamicUser=no',
-          expect.stringMatching(`^ExecStartPre=\\+.*"${dataDir}/member/wal"/.*"${permit}"`),
           ...[
-            'ExecCondition',
-            'ExecCondition',
-            'ExecStartPre',
-            'ExecStartPre',
-            'ExecStop',
-            'ExecStopPost',
-          ].map((hook) => expect.stringMatching(`^${hook}=.*"${diskVerifiedFile}"`)),
-          expect.stringMatching(/^ExecStartPre=-\+\/bin\/sh -c '.*\/run\/etcd-agent\/started-with"'$/),
+            ...['ExecStartPre=+wait', 'ExecStartPre=+check', 'ExecCondition=+fallback'],
+            ...['ExecStop=-+stopping', 'ExecStopPost=-+stopped'],
+            ...['ExecStartPre=+check-data', 'ExecStartPre=-+record'],
+          ].map((hook) => hook.replace('+', '+/bin/sh /etc/systemd/system/etcd.service.d/etcd-agent.sh ')),
           'ExecStart=',
           'ExecStart=/usr/bin/etcd',
           'EnvironmentFile=',
@@ -390,6 +387,10 @@ function defineTests(lab: Lab): void {
       await etcd0.powerCut();
       await etcd0.boot();
       expect(await property(etcd0, 'etcd', 'UnitFileState')).toBe('enabled');
+      await skipGracePeriod(etcd0);
+      await until('etcd.service fails', 60_000, async () =>
+        asExpected(await property(etcd0, 'etcd', 'ActiveState'), 'failed'),
+      );
       await down();
       // The start is refused even if the marker file is created manually.
       await etcd0.must(

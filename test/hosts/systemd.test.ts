@@ -621,16 +621,16 @@ function defineTests(lab: Lab): void {
       await healthy(lab);
     });
 
-    test('after a boot, neither systemd nor an operator can start etcd until the agent has checked its data directory', async () => {
+    test('after a boot, etcd does not start before the agent has checked its data directory', async () => {
       await etcd0.must('systemctl', 'disable', 'etcd-agent');
       await etcd0.powerCut();
       await etcd0.boot();
       expect(await property(etcd0, 'etcd', 'UnitFileState')).toBe('enabled');
       await expectRefused(etcd0);
-      expect((await etcd0.run('systemctl', 'start', 'etcd')).code).toBe(1);
       expect((await callServices(etcd0, `await see('state');`)).state).toMatchObject({
         kind: 'conditionFailed',
-        why: expect.stringContaining('has not verified'),
+        why: expect.stringContaining('waiting for the agent'),
+        isRequested: true,
       });
       await etcd0.must('systemctl', 'enable', '--now', 'etcd-agent');
       await healthy(lab);

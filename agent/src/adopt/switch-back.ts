@@ -10,7 +10,7 @@ import { removeTakeover, saveTakeover, type TakeoverJournal } from './journal.js
 import { restoreManaged } from './managed-member.js';
 import { chownData, originalOwner, restorePath } from './saved-paths.js';
 import { type AdoptionSystem, ownUnit } from './system.js';
-import { ownDropInPath, unitLinks } from './unit-files.js';
+import { ownDropInPath, ownScriptPath, unitLinks } from './unit-files.js';
 
 export async function switchBack(
   host: AgentHost,
@@ -38,6 +38,9 @@ export async function switchBack(
   for (const link of units === undefined ? [] : await unitLinks(files, units, ownUnit))
     if (!saved.some(({ path, kind }) => path === link && kind === 'link')) await files.remove(link);
   for (const each of saved.toReversed()) await restorePath(host, each);
+  // The journal of an older agent does not list the script.
+  if (units !== undefined && !(await files.exists(ownDropInPath(units))))
+    await files.remove(ownScriptPath(units));
   await system.reload();
   if (launcher.kind === 'unit') await system.unit(launcher.name).start();
   await removeTakeover(host);

@@ -6,6 +6,7 @@ import type { Launcher } from './journal.js';
 import { ownUnit } from './system.js';
 
 const ownDropIn = 'zz-etcd-agent.conf';
+const ownScript = 'etcd-agent.sh';
 const ownSandbox = '00-etcd-agent-sandbox.conf';
 
 /** The agent's main drop-in. While it exists, etcd.service starts only when the agent allows it. */
@@ -13,10 +14,20 @@ export function ownDropInPath(units: string): string {
   return join(units, `${ownUnit}.d`, ownDropIn);
 }
 
-/** The paths that `ServiceManager.install` writes, in an order that restores the main drop-in after the others. */
+export function ownScriptPath(units: string): string {
+  return join(units, `${ownUnit}.d`, ownScript);
+}
+
+/** The paths that `ServiceManager.install` writes, in an order that restores the main drop-in and its script last. */
 export function ownUnitPaths(units: string): string[] {
   const dropIns = dirname(ownDropInPath(units));
-  return [dropIns, ownDropInPath(units), join(dropIns, ownSandbox), join(units, ownUnit)];
+  return [
+    dropIns,
+    ownScriptPath(units),
+    ownDropInPath(units),
+    join(dropIns, ownSandbox),
+    join(units, ownUnit),
+  ];
 }
 
 /** Returns the name of the previous unit if it is not etcd.service. */

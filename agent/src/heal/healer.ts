@@ -20,6 +20,7 @@ import { effectiveSpec } from '../member/config/effective-spec.js';
 import { rememberFileSystems } from '../member/data/file-systems.js';
 import type { WalTracker } from '../member/data/wal-tracker.js';
 import type { Assessment } from './assessment.js';
+import { BootGuard } from './boot-guard.js';
 import { EventThrottle } from './event-throttle.js';
 import { executeHeal, type HealStepContext, healExecutors, lockedSteps } from './execute/execute-heal.js';
 import { backgroundSteps } from './execute/execute-maintenance.js';
@@ -99,6 +100,7 @@ export class Healer {
   ownState: OwnState | undefined;
   private readonly observer: Observer;
   private readonly eventThrottle: EventThrottle;
+  private readonly bootGuard: BootGuard;
   private readonly loop = new Loop();
   private unsubscribe = () => {};
   private last: Assessment | undefined;
@@ -133,6 +135,12 @@ export class Healer {
       onStart: () => this.afterStart(),
     });
     this.eventThrottle = new EventThrottle(events, () => this.nowMs);
+    this.bootGuard = new BootGuard(host, {
+      mutex,
+      events,
+      isOld: (assessment) => this.isOld(assessment),
+      compare: () => this.observer.compareKeys(),
+    });
   }
 
   static async open(
@@ -307,6 +315,7 @@ export class Healer {
     if (assessment.observation.light && !isQuiet(assessment)) return 0;
     if (isBriefPlannedStop(assessment.observed, assessment.plan)) return busyMs;
     if (forbidsManualStart(assessment.observed, assessment.plan)) await this.requireVerification();
+    await this.bootGuard.update(assessment);
     await this.remember(assessment);
     await this.reportWaiting(assessment.plan);
     const { decision } = assessment.plan;

@@ -54,7 +54,7 @@ const answers: Handlers<AgentMethods, CallContext> = {
     };
   },
 
-  'agent.level': async () => ({ level: 10 }),
+  'agent.level': async () => ({ level: 11 }),
 
   async 'peer.whoami'(_params, { self, caller }) {
     return { node: self.node, sourceAddress: caller.channel.remoteAddress };

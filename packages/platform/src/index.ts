@@ -53,6 +53,14 @@ export {
 } from './process/processes.js';
 export { describeResult, type ProgramResult, plainEnvironment, runProgram } from './process/run-program.js';
 export { type RunningProgram, runningPrograms, userName } from './process/running-programs.js';
+export {
+  agentGraceSeconds,
+  agentSilenceSeconds,
+  bootFiles,
+  bootPermitText,
+  type StartVerdict,
+  startVerdictText,
+} from './services/boot-files.js';
 export { conflictingVariables, proxyVariablesIn } from './services/excluded-variables.js';
 export {
   type EtcdUnit,

@@ -127,7 +127,7 @@ export class Host {
     writeFileSync(this.path(inHost), text);
   }
 
-  /** Resolves when systemd has reached its default target. */
+  /** Resolves when the boot has finished, or waits only for etcd, which may need other hosts. */
   async boot(): Promise<void> {
     const console = openSync(join(this.home, 'console.log'), 'a');
     // If this process dies without closing the lab, SIGTERM makes systemd-nspawn shut the host down.
@@ -152,11 +152,20 @@ export class Host {
     });
     this.running = { nspawn, ended, firstPid };
     await until(`${this.name} reaches its target`, bootMsMax, async () => {
-      const { stdout, stderr } = await this.run('systemctl', 'is-system-running', '--wait');
+      const { stdout, stderr } = await this.run('systemctl', 'is-system-running');
       const state = stdout.trim();
       // `degraded` means that a distribution unit failed in the container. The tests check our units themselves.
-      return ['running', 'degraded'].includes(state) ? { value: state } : { notYet: `${state} ${stderr}` };
+      const hasBooted =
+        ['running', 'degraded'].includes(state) || (state === 'starting' && (await this.waitsOnlyForEtcd()));
+      return hasBooted ? { value: state } : { notYet: `${state} ${stderr}` };
     });
+  }
+
+  private async waitsOnlyForEtcd(): Promise<boolean> {
+    const { stdout } = await this.run('systemctl', 'list-jobs', '--no-legend');
+    const running = stdout.split('\n').filter((line) => /\brunning\s*$/.test(line));
+    const hasOtherJob = /etcd-agent\.service|network/.test(stdout) || running.length !== 1;
+    return !hasOtherJob && running[0]!.includes(' etcd.service ');
   }
 
   /** Kills all of the host's processes at once, without warning. */

@@ -8,13 +8,22 @@ export function property(host: Host, unit: string, name: string): Promise<string
   return host.must('systemctl', 'show', '--value', '-p', name, unit);
 }
 
-/** Waits until etcd.service has skipped, refused or deferred a start, and checks that etcd is not running. */
+/** Waits until etcd.service has refused or deferred a start, and checks that etcd is not running. */
 export async function expectRefused(host: Host): Promise<void> {
   await until('the start is blocked', 60_000, async () => {
     const { code, stderr } = await host.run('cat', '/run/etcd-agent/start-blocked');
     return code === 0 ? { value: undefined } : { notYet: stderr };
   });
   expect(await property(host, 'etcd', 'MainPID')).toBe('0');
+}
+
+/** Repeats the pending start after a boot as if the time for which it waits for an agent had passed. */
+export async function skipGracePeriod(host: Host): Promise<void> {
+  await host.must(
+    'sh',
+    '-ec',
+    'echo -1000 >/run/etcd-agent/first-attempt; systemctl restart --no-block etcd',
+  );
 }
 
 export async function mainPid(host: Host, unit: string): Promise<string> {

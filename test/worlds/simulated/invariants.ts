@@ -102,6 +102,10 @@ export class Invariants {
       const disk = this.#cluster?.etcd.disk(node);
       if (!emptyDisk && disk !== undefined && this.#begunOnNothing.has(disk))
         this.#breach('I4', `${node} starts ${memberId} again on data created under a stale ID`);
+      const host = this.#cluster?.host(node);
+      const veto = host?.service.isUnverified ? host.storedVeto() : undefined;
+      if (veto !== undefined && host?.agent === undefined)
+        this.#breach('I4', `${node} starts ${memberId} without an agent although it is ${veto}`);
       if (everStarted && !emptyDisk && behind) this.#startsBehind(node, memberId);
       this.#startedMs.set(node, this.#cluster?.clock.nowMs ?? 0);
     },
@@ -473,14 +477,16 @@ export class Invariants {
     if (cluster === undefined || disk === undefined) return;
     const { index } = lastOf(disk);
     const starts = `${node} starts ${id} at index ${index}`;
-    const witness = this.#knowledge!.findWitness(node, id, index);
+    // Without a working agent, no peer is asked.
+    const { isUnverified } = cluster.host(node).service;
+    const witness = isUnverified ? undefined : this.#knowledge!.findWitness(node, id, index);
     if (witness !== undefined) {
       this.#breach('I4', `${starts}, and ${witness.peer} has seen it at ${witness.at}`);
       return;
     }
     const truth = this.#truthOf(id);
     const noQuorum = truth !== undefined && cluster.clock.nowMs - truth.quorumMs > lossKnownMs;
-    const unheard = noQuorum ? this.#knowledge!.unheardMs(node) : undefined;
+    const unheard = noQuorum && !isUnverified ? this.#knowledge!.unheardMs(node) : undefined;
     const forMs = Math.min(unheard?.forMs ?? 0, unheard?.oneForMs ?? 0);
     if (unheard === undefined || unheard.forMs >= unaskedMsMin || forMs >= someUnaskedMsMin) {
       cluster.log.add('behind', `${starts}, and no reachable agent has seen a later index`);

@@ -98,6 +98,8 @@ export class SimHost {
   readonly paths: AgentHost['paths'];
   readonly identity: StoredIdentity;
   powered = true;
+  /** While set, the agent does not start, as with an invalid agent.yaml. */
+  isAgentBroken = false;
   /** The outcome of a file change during which the agent dies. If undefined, it is random. */
   crashOutcome: CrashOutcome | undefined;
   freeBytes = () => 20 * 1024 ** 3;
@@ -173,6 +175,17 @@ export class SimHost {
   awaitsReplacement(): boolean {
     const entry = this.disk.entry(this.paths.healing);
     return entry?.kind === 'file' && jsonIn<{ order?: object }>(entry.content).order !== undefined;
+  }
+
+  /** Returns what the stored state says against starting etcd without an agent, if anything. */
+  storedVeto(): string | undefined {
+    const spec = this.spec();
+    const healing = this.disk.entry(this.paths.healing);
+    const fencedBy = healing?.kind === 'file' ? jsonIn<{ fencedBy?: number }>(healing.content).fencedBy : 0;
+    if (this.disk.entry(this.paths.repair) !== undefined) return 'in a repair';
+    if (spec?.hold !== undefined) return 'in a restore';
+    if (spec?.unwanted.includes(this.node)) return 'removed';
+    return (fencedBy ?? 0) > (spec?.generation ?? 0) ? 'fenced' : undefined;
   }
 
   /** When the stored pause ends, in milliseconds since the start of the run; 0 without a pause. */
@@ -262,7 +275,7 @@ export class SimHost {
   }
 
   startAgent(): void {
-    if (!this.powered || this.#agent !== undefined) return;
+    if (!this.powered || this.isAgentBroken || this.#agent !== undefined) return;
     const process = new SimProcess(`${this.node}/agent`);
     const host = this.#hostFor(process);
     const agent: RunningAgent = { process, host, reconciler: undefined, operating: 0, ordered: 0 };

@@ -20,6 +20,7 @@ import { parseEtcdConf } from '../../support/parse-etcd-conf.js';
 import type { SimChance } from './chance.js';
 import type { Cancel, SimClock } from './clock.js';
 import type { EtcdCallbacks, EtcdModel, EtcdProcess } from './etcd-model.js';
+import { waitAtBoot } from './sim-boot.js';
 import type { SimDisk } from './sim-disk.js';
 import { simFiles } from './sim-files.js';
 import { SimProcess } from './sim-process.js';
@@ -69,6 +70,8 @@ const spawnMs = 5;
 const logBytesMax = 64 * 1024;
 
 export class SimService {
+  /** Whether systemd has started etcd without an agent's verification, and no agent has started it since. */
+  isUnverified = false;
   #unit: EtcdUnit | undefined;
   #phase: Phase = { kind: 'stopped', result: 'not running' };
   #run: Run | undefined;
@@ -147,7 +150,9 @@ export class SimService {
       start: () =>
         ask(() => {
           this.outside.onAgentStart();
-          if (!agent.dead) this.#askForStart();
+          if (agent.dead) return;
+          this.isUnverified = false;
+          this.#askForStart();
         }),
       stop: (deadlineMs) =>
         agent.answer(({ resolve }) => {
@@ -249,7 +254,19 @@ export class SimService {
   }
 
   boot(): void {
-    if (this.outside.flavour === 'systemd' && this.#wanted) this.#askForStart();
+    const { flavour, clock, disk } = this.outside;
+    this.isUnverified = false;
+    if (flavour !== 'systemd' || !this.#wanted) return;
+    this.#askForStart();
+    const unit = this.#unit!;
+    const bootId = this.outside.bootId();
+    const hasRun = () => disk.entry(unit.startedWithFile!) !== undefined;
+    const isPending = () => this.outside.bootId() === bootId && this.#phase.kind === 'refused' && !hasRun();
+    const start = () => {
+      this.isUnverified = true;
+      this.#askForStart();
+    };
+    waitAtBoot({ clock, disk, unit, bootId, isPending, start });
   }
 
   #takeOver(agent: SimProcess): void {

@@ -3,6 +3,7 @@ import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { featuresOf, parseEtcdVersion } from '@etcd-agent/etcd';
 import {
+  bootFiles,
   linuxFiles,
   plainEnvironment,
   proxyVariablesIn,
@@ -53,7 +54,7 @@ export async function observeStatus(
     certificateViews({ files, paths, store: { identity: async () => identity } }).catch(() => []),
     activityFile(host).read(),
     files.readText(join(paths.runDir, 'start-blocked')).catch(() => undefined),
-    files.exists(join(paths.runDir, 'unverified-start')).catch(() => false),
+    files.exists(bootFiles(paths.diskVerified).unverified).catch(() => false),
     credentials && observeEtcdctl(host, credentials, spec?.etcd.version, environment),
   ]);
   return {

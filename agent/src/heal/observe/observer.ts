@@ -368,6 +368,11 @@ export class Observer {
     this.access.noteRefusal(why, this.nowMs);
   }
 
+  /** See `KeyComparison.request`. */
+  compareKeys(): Promise<'equal' | 'different'> {
+    return this.keys.request();
+  }
+
   /** Reads the last WAL position and caches it for later observations. */
   checkDisk(spec: MemberSpec): Promise<CheckedWalEnd> {
     return this.log.read(spec);

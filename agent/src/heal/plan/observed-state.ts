@@ -123,6 +123,8 @@ export interface ServiceFacts {
   readonly stoppedCleanly: boolean;
   /** Set if this agent stopped etcd itself, for example to restart it. */
   readonly isStopPlanned?: boolean;
+  /** Set if a requested start, unlike an automatic restart, is waiting for this agent. */
+  readonly isStartWaiting?: boolean;
   /** Uptime, if etcd is running. */
   readonly upMs: number;
   /** Time spent in the current state. */

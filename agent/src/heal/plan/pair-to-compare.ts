@@ -27,6 +27,7 @@ export function pairToCompare(
   { access, cluster, own, service, peers, me, journal }: ComparedMembers,
   statuses: readonly Pick<MemberStatus, 'memberId' | 'version' | 'dbSizeBytes'>[],
   sinceMs: number,
+  bytesMax = comparedBytesMax,
 ): readonly [MemberId, MemberId] | undefined {
   if (cluster.kind === 'unknown' || journal !== undefined || service.kind !== 'active') return undefined;
   if (access.kind === 'refused' || me.underOperation !== undefined) return undefined;
@@ -45,7 +46,7 @@ export function pairToCompare(
   const place = 1 + peers.filter(({ node }) => node < me.node).length;
   if (runsMs < settledMs * place || (runsMs >= sinceMs && sinceMs < hourMs)) return undefined;
   const both = statuses.filter(({ memberId }) => memberId === own.memberId || memberId === newest.id);
-  const isCheap = both.every(({ dbSizeBytes }) => dbSizeBytes <= comparedBytesMax);
+  const isCheap = both.every(({ dbSizeBytes }) => dbSizeBytes <= bytesMax);
   const isAlike = both.length === 2 && both[0]!.version === both[1]!.version;
   return isCheap && isAlike ? [own.memberId, newest.id] : undefined;
 }

@@ -15,6 +15,7 @@ import {
 import * as z from 'zod';
 import type { AgentPaths } from '../config.js';
 import { optionalText } from '../optional-text.js';
+import { revokeBootPermit } from './boot-permit.js';
 import { CachedStateFile, StateError, StateFile } from './state-file.js';
 
 const identitySchema = z.strictObject({
@@ -166,8 +167,13 @@ export class Store {
     return this.specFile.read();
   }
 
-  saveSpec(spec: MemberSpec): Promise<void> {
-    return this.specFile.save(spec);
+  /** Revokes the boot permit first if etcd must not start with its current data under this spec. */
+  async saveSpec(spec: MemberSpec): Promise<void> {
+    const previous = await this.spec();
+    const isReplaced = previous !== undefined && previous.cluster.clusterId !== spec.cluster.clusterId;
+    if (isReplaced || spec.hold !== undefined || spec.unwanted.includes(spec.node))
+      await revokeBootPermit(this.files, this.paths);
+    await this.specFile.save(spec);
   }
 
   /**
@@ -195,6 +201,7 @@ export class Store {
 
   /** Deletes the spec and the state that belongs to it. The agent then leaves etcd alone. */
   async forgetMember(): Promise<void> {
+    await revokeBootPermit(this.files, this.paths);
     await this.specFile.save(undefined);
     await this.dataDirFile.save(undefined);
     await this.saveTrial(undefined);

@@ -3,6 +3,7 @@ import { dirname } from 'node:path';
 import { type EtcdUnit, recordStart } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
+import { bootPermitFile } from '../../host/state/boot-permit.js';
 import { etcdProgram } from '../binary/etcd-program.js';
 import { etcdWalSetting, walHomeOf } from '../data/wal-links.js';
 
@@ -21,6 +22,7 @@ export async function etcdUnit(host: AgentHost, spec: MemberSpec): Promise<EtcdU
     ...(walDisks.length === 0 ? {} : { walDisks }),
     firstStartPermitFile: paths.firstStartPermit,
     diskVerifiedFile: paths.diskVerified,
+    bootPermitFile: bootPermitFile(paths),
     startedWithFile: paths.startedWith,
     trustFiles: [paths.etcdCa, paths.peerCa],
     ...(config.etcdUser === '' ? {} : { user: config.etcdUser }),

@@ -33,6 +33,11 @@ export interface EtcdUnit {
    */
   readonly diskVerifiedFile?: string;
   /**
+   * Path of a durable file that lets systemd start etcd without `diskVerifiedFile` if no agent is working after a boot
+   * (see boot-files.ts).
+   */
+  readonly bootPermitFile?: string;
+  /**
    * The file that records which configuration etcd was started with (see started-with.ts). If omitted, nothing is
    * recorded.
    */
@@ -123,7 +128,12 @@ export type ServiceState =
       readonly enabled?: 'yes' | 'no' | 'unknown';
     }
   /** A start was refused by a condition in start-condition.ts or in the systemd unit, or is waiting for the agent. */
-  | { readonly kind: 'conditionFailed'; readonly why: string }
+  | {
+      readonly kind: 'conditionFailed';
+      readonly why: string;
+      /** Set if the start is waiting, and is not an automatic restart. */
+      readonly isRequested?: true;
+    }
   /** The service manager did not respond. */
   | { readonly kind: 'unknown'; readonly why: string };
 

@@ -13,12 +13,13 @@ import {
   truncateSync,
   writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { linuxFiles } from '../files/linux-files.js';
 import { currentBootId } from '../process/processes.js';
-import { renderDropIn } from '../systemd/unit-file.js';
+import { renderDropIn, renderScript } from '../systemd/unit-file.js';
 import { temporaryDirectory } from '../testing/scratch.js';
+import { bootFiles, bootPermitText, startVerdictText } from './boot-files.js';
 import type { EtcdUnit } from './service-manager.js';
 import { diskVerifiedText, startCondition } from './start-condition.js';
 import { contradictsStopMark, stopFiles } from './stop-mark.js';
@@ -63,20 +64,29 @@ function world() {
 }
 
 /**
- * Runs the drop-in's scripts for one setting as systemd would, and returns whether all that matter succeeded. A shell
- * function replaces systemctl: it lists `$JOB`, and reports the agent as stopped.
+ * Runs the drop-in's commands for one setting as systemd would, and returns whether all that matter succeeded. A shell
+ * function replaces systemctl: it lists `$JOB`, and reports the agent as stopped unless `$AGENT` is set.
  */
 function runHooks(unit: EtcdUnit, setting: string, variables: Record<string, string> = {}): boolean {
-  const hooks = [
-    ...renderDropIn(unit).matchAll(new RegExp(`^${setting}=(-?)\\+/bin/sh -c '([^']+)'$`, 'gm')),
-  ];
+  const script = join(dirname(unit.environmentFile), 'script');
+  const systemctl = `systemctl() {
+    case "$*" in
+    list-jobs*) echo "7 etcd.service $JOB running" ;;
+    *ActiveState*) echo "ActiveState=\${AGENT:-failed}" ;;
+    *LoadState*) echo "LoadState=\${LOAD:-loaded}" ;;
+    esac
+  }
+  sleep() { eval "$WHILE_WAITING"; }
+  `;
+  writeFileSync(script, `${systemctl}${renderScript(unit)}`);
+  const pattern = new RegExp(`^${setting}=(-?)\\+/bin/sh ${script} (\\S+)$`, 'gm');
+  const hooks = [...renderDropIn(unit, script).matchAll(pattern)];
   expect(hooks).not.toEqual([]);
   const env = { PATH: process.env.PATH, ETCD_DATA_DIR: unit.dataDir, ...variables };
-  return hooks.every(([, mayFail, text]) => {
-    const script = text!.replaceAll('$$', '$').replaceAll('%%', '%');
-    const systemctl = 'systemctl() { test "$1" = list-jobs && echo "7 etcd.service $JOB running"; }';
-    return spawnSync('/bin/sh', ['-c', `${systemctl}; ${script}`], { env }).status === 0 || mayFail === '-';
-  });
+  return hooks.every(
+    ([, mayFail, command]) =>
+      spawnSync('/bin/sh', [script, command!], { env, timeout: 60_000 }).status === 0 || mayFail === '-',
+  );
 }
 
 function conditionBySystemd(unit: EtcdUnit, variables?: Record<string, string>): 'met' | 'unmet' {
@@ -262,5 +272,83 @@ describe.runIf(process.platform === 'linux')('starting a stopped etcd while the 
     ],
   ])('is refused if %s', async (_what, meanwhile, variables) => {
     expect(conditionBySystemd((await stopped(meanwhile, variables)).unit)).toBe('unmet');
+  });
+});
+
+describe.runIf(process.platform === 'linux')('the first start after a boot', () => {
+  /** A host with a boot permit, whose first attempt to start etcd was long ago. */
+  async function booted() {
+    const fixture = world();
+    const { at } = fixture;
+    const unit = { ...fixture.unit, bootPermitFile: at('boot-permit'), startedWithFile: at('started-with') };
+    const files = bootFiles(unit.diskVerifiedFile);
+    writeFileSync(unit.environmentFile, '');
+    writeFileSync(unit.bootPermitFile, (await bootPermitText(linuxFiles, unit))!);
+    writeFileSync(files.firstAttempt, '-1000\n');
+    return { ...fixture, unit, files, blocked: () => readFileSync(at('start-blocked'), 'utf8') };
+  }
+  type Booted = Awaited<ReturnType<typeof booted>>;
+
+  test('is allowed without a working agent, is recorded as unverified, and is repeated after a crash', async () => {
+    const { unit, files } = await booted();
+    expect(conditionBySystemd(unit)).toBe('met');
+    expect(readFileSync(files.unverified, 'utf8')).toMatch(/^\d{4}-.*Z\n$/);
+    runHooks(unit, 'ExecStopPost', { SERVICE_RESULT: 'signal', EXIT_CODE: 'killed' });
+    expect(conditionBySystemd(unit)).toBe('met');
+  });
+
+  test.each<[string, (fixture: Booted) => unknown]>([
+    ['the permit was revoked', ({ unit }) => rmSync(unit.bootPermitFile)],
+    ['the WAL is missing', ({ wal }) => segments.map((name) => rmSync(wal(name), { force: true }))],
+    [
+      'an unmounted volume exposes an old copy of the data',
+      ({ at, unit }) => {
+        renameSync(unit.dataDir, at('volume'));
+        cpSync(at('volume'), unit.dataDir, { recursive: true });
+      },
+    ],
+    [
+      'an agent refused the start and then died',
+      ({ files }) => writeFileSync(files.verdict, startVerdictText({ kind: 'refuse', reason: 'fenced' }, 1)),
+    ],
+    ['etcd has already run since the boot', ({ unit }) => writeFileSync(unit.startedWithFile, '')],
+  ])('is refused without a working agent, with a next step, if %s', async (_what, change) => {
+    const fixture = await booted();
+    change(fixture);
+    expect(conditionBySystemd(fixture.unit)).toBe('unmet');
+    expect(existsSync(fixture.files.unverified)).toBe(false);
+    expect(fixture.blocked()).toMatch(/^next: /m);
+  });
+
+  test('waits for the agent during the first two minutes, even if it is not running yet', async () => {
+    const { at, unit, files } = await booted();
+    rmSync(files.firstAttempt);
+    const agentStarts = `echo boot >"${unit.diskVerifiedFile}"; rm "${at('start-blocked')}"`;
+    expect(conditionBySystemd(unit, { WHILE_WAITING: agentStarts })).toBe('met');
+    expect(existsSync(files.unverified)).toBe(false);
+  });
+
+  test("fails with the agent's reason as text, and without an override, if a working agent refuses it", async () => {
+    const { unit, files, blocked } = await booted();
+    const REFUSAL = startVerdictText({ kind: 'refuse', reason: 'fenced \\c $(id)\nby etcd1' }, 1);
+    const WHILE_WAITING = `printf %s "$REFUSAL" >"${files.verdict}"`;
+    expect(conditionBySystemd(unit, { AGENT: 'active', REFUSAL, WHILE_WAITING })).toBe('unmet');
+    expect(blocked()).toContain('etcd-agent: fenced \\c $(id) by etcd1\n');
+    expect(blocked()).not.toContain('echo >');
+  });
+
+  test("ends its wait if an operator approves the data, but not while the agent's own start is unfinished", async () => {
+    const { at, unit } = await booted();
+    const verified = `"${unit.diskVerifiedFile}"`;
+    const WHILE_WAITING = `if test -e ${verified}; then echo >${verified}; touch "${at('approved')}"; else echo boot >${verified}; fi`;
+    expect(conditionBySystemd(unit, { AGENT: 'active', WHILE_WAITING })).toBe('met');
+    expect(existsSync(at('approved'))).toBe(true);
+  });
+
+  test('does not advise starting an agent that has been uninstalled', async () => {
+    const { unit, blocked } = await booted();
+    rmSync(unit.dataDir, { recursive: true });
+    expect(conditionBySystemd(unit, { LOAD: 'not-found' })).toBe('unmet');
+    expect(blocked()).not.toContain('start etcd-agent');
   });
 });

@@ -4,7 +4,7 @@ import { appendFileSync, existsSync, readFileSync, renameSync, rmSync, writeFile
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { linuxFiles } from '../files/linux-files.js';
-import { renderDropIn } from '../systemd/unit-file.js';
+import { renderScript } from '../systemd/unit-file.js';
 import { temporaryDirectory } from '../testing/scratch.js';
 import { readStartedWith, recordStart, wouldStartWith } from './started-with.js';
 
@@ -27,8 +27,7 @@ function world() {
 
 /** Runs the drop-in's `ExecStartPre=` as systemd would. */
 function startBySystemd(unit: ReturnType<typeof world>): void {
-  const line = /^ExecStartPre=-\+\/bin\/sh -c '(.*)'$/m.exec(renderDropIn(unit))![1]!;
-  execFileSync('/bin/sh', ['-c', line.replaceAll('$$', '$').replaceAll('%%', '%')], { stdio: 'ignore' });
+  execFileSync('/bin/sh', ['-c', renderScript(unit), 'script', 'record'], { stdio: 'ignore' });
 }
 
 test('systemd and the built-in supervisor write the same record of the binary, CA files and settings that etcd started with', async () => {

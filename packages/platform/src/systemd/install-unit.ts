@@ -6,17 +6,17 @@ import { type EtcdUnit, ServiceError } from '../services/service-manager.js';
 import { stopFiles } from '../services/stop-mark.js';
 import { reloadTimeoutMs, type Systemctl } from './systemctl.js';
 import { stateProperties } from './systemctl-show.js';
-import { renderBaseUnit, renderDropIn, unitFileHead } from './unit-file.js';
+import { renderBaseUnit, renderDropIn, renderScript, startScriptName, unitFileHead } from './unit-file.js';
 import { renderSandbox, sandboxFileName } from './unit-sandbox.js';
 
 export const defaultUnitName = 'etcd.service';
 export const defaultUnitDirectory = '/etc/systemd/system';
 const dropInFileName = 'zz-etcd-agent.conf';
 
-/** The local unit file of the default unit, and the drop-ins that `installUnit` writes for it. */
+/** The local unit file of the default unit, and the drop-ins and script that `installUnit` writes for it. */
 export const etcdUnitPaths = {
   unit: join(defaultUnitDirectory, defaultUnitName),
-  dropIns: [sandboxFileName, dropInFileName].map((file) =>
+  dropIns: [sandboxFileName, dropInFileName, startScriptName].map((file) =>
     join(defaultUnitDirectory, `${defaultUnitName}.d`, file),
   ),
 };
@@ -50,7 +50,9 @@ export async function installUnit(
   const oursAlready = (await currentText(files, unitPath)).startsWith(unitFileHead);
   const base = shown.get('LoadState') === 'not-found' || oursAlready;
   // Render all files before writing any, so that an invalid path cannot leave a partial installation.
-  const dropInText = renderDropIn(unit);
+  const scriptPath = join(dropInDirectory, startScriptName);
+  const dropInText = renderDropIn(unit, scriptPath);
+  const scriptText = renderScript(unit);
   const sandboxText = renderSandbox(unit);
   const unitText = renderBaseUnit(unit);
   const unitChanged = base && (await writeIfDifferent(files, unitPath, unitText));
@@ -59,15 +61,20 @@ export async function installUnit(
   }
   const dropInPath = join(dropInDirectory, dropInFileName);
   // Another drop-in, such as an older agent's, may have let etcd run without consuming the stop mark.
-  if (unit.diskVerifiedFile !== undefined && (await currentText(files, dropInPath)) !== dropInText)
+  const isCurrent =
+    (await currentText(files, dropInPath)) === dropInText &&
+    (await currentText(files, scriptPath)) === scriptText;
+  if (unit.diskVerifiedFile !== undefined && !isCurrent)
     for (const path of Object.values(stopFiles(unit.diskVerifiedFile))) await files.remove(path);
+  // The script comes first, because the drop-in cannot start etcd without it.
+  const scriptChanged = await writeIfDifferent(files, scriptPath, scriptText);
   const dropInChanged = await writeIfDifferent(files, dropInPath, dropInText);
   const sandboxChanged = await writeIfDifferent(files, join(dropInDirectory, sandboxFileName), sandboxText);
   const changed = unitChanged || dropInChanged || sandboxChanged;
   if (changed || shown.get('NeedDaemonReload') === 'yes') {
     await systemctl.act('install', ['daemon-reload', '--no-ask-password'], reloadTimeoutMs);
   }
-  return { changed };
+  return { changed: changed || scriptChanged };
 }
 
 async function currentText(files: Files, path: string): Promise<string> {

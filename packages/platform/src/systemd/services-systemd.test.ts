@@ -18,7 +18,7 @@ import { type EtcdUnit, observationAgeMsMax } from '../services/service-manager.
 import { temporaryDirectory } from '../testing/scratch.js';
 import { systemdServices } from './services-systemd.js';
 import { parseShow, stateFromProperties } from './systemctl-show.js';
-import { renderBaseUnit, renderDropIn } from './unit-file.js';
+import { renderBaseUnit, renderDropIn, renderScript } from './unit-file.js';
 import { renderSandbox } from './unit-sandbox.js';
 
 const unit: EtcdUnit = {
@@ -203,8 +203,10 @@ test('the cached unit state is discarded when the unit is masked, and when an un
 
 test('installing over a distribution unit writes only drop-ins, reloads systemd and is idempotent', async () => {
   const { services, calls, at } = scripted(() => `${loaded}ActiveState=inactive\nNeedDaemonReload=no\n`);
+  const script = at('etcd.service.d/etcd-agent.sh');
   expect(await services.install(unit)).toEqual({ changed: true });
-  expect(readFileSync(at('etcd.service.d/zz-etcd-agent.conf'), 'utf8')).toBe(renderDropIn(unit));
+  expect(readFileSync(at('etcd.service.d/zz-etcd-agent.conf'), 'utf8')).toBe(renderDropIn(unit, script));
+  expect(readFileSync(script, 'utf8')).toBe(renderScript(unit));
   expect(readFileSync(at('etcd.service.d/00-etcd-agent-sandbox.conf'), 'utf8')).toBe(renderSandbox(unit));
   expect(existsSync(at('etcd.service'))).toBe(false);
   expect(calls).toEqual(['daemon-reload --no-ask-password']);
@@ -272,9 +274,11 @@ test('a pending start or one blocked by a pre-start check is not reported as a c
   });
   expect(await services.observe()).toEqual({ kind: 'activating' });
   for (const name of ['start-blocked', 'cleared', 'cleared.stopped', 'stop-mark'])
-    writeFileSync(at(name), 'why\n');
+    writeFileSync(at(name), 'why\nnext: step\n');
   expect(await services.observe()).toEqual({ kind: 'conditionFailed', why: 'why' });
-  shown = 'ActiveState=failed\nResult=exit-code\n';
+  shown += 'NRestarts=0\n';
+  expect(await services.observe()).toEqual({ kind: 'conditionFailed', why: 'why', isRequested: true });
+  shown = 'ActiveState=failed\nResult=exit-code\nNRestarts=0\n';
   expect(await services.observe()).toEqual({ kind: 'conditionFailed', why: 'why' });
   await services.stop(100);
   expect(readdirSync(directory)).toEqual(['start-blocked']);

@@ -26,6 +26,7 @@ import { stopFiles } from '../services/stop-mark.js';
 import { defaultUnitDirectory, defaultUnitName, installUnit } from './install-unit.js';
 import { type CallProgram, callSystemctl, callTimeoutMs, reloadTimeoutMs, Systemctl } from './systemctl.js';
 import {
+  isRequestedStartPending,
   mayBeBlocked,
   type ShownProperties,
   stateFromProperties,
@@ -118,8 +119,11 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     observed =
       looked?.kind === 'running' && acts === before ? { shown, atMs, process: looked.identity } : undefined;
     if (blocked === undefined || !mayBeBlocked(shown)) return state;
-    const why = await files.readText(blocked).catch(() => undefined);
-    return why === undefined ? state : { kind: 'conditionFailed', why: why.trim() };
+    const text = await files.readText(blocked).catch(() => undefined);
+    if (text === undefined) return state;
+    // The other lines are the next steps.
+    const [why = ''] = text.split('\n');
+    return { kind: 'conditionFailed', why, ...(isRequestedStartPending(shown) && { isRequested: true }) };
   }
 
   /**

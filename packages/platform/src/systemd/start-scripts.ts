@@ -1,234 +1,339 @@
 /**
- * Implements the checks in start-condition.ts as shell scripts for systemd. Unit conditions are not enough: they cannot
- * verify a WAL, and a start that they skip counts as a success. The scripts need a POSIX shell, coreutils and grep.
- * unit-file.ts defines when they run.
+ * Renders the shell script that etcd.service runs before etcd starts and after it stops. The script implements the
+ * checks of start-condition.ts. Unit conditions are not enough: they cannot verify a WAL, and a start that they skip
+ * counts as a success. unit-file.ts defines when each command runs.
  *
- * Paths are double-quoted, so the caller must reject characters that are special inside double quotes. The scripts must
- * not contain single quotes or backslashes.
+ * The script must work while the agent is broken, so it needs only a POSIX shell, coreutils and grep, and writes only to
+ * the run directory. Paths are single-quoted, so the caller must reject quotes.
  */
-import { dirname } from 'node:path';
+import { agentGraceSeconds, agentSilenceSeconds, bootFiles } from '../services/boot-files.js';
 import { startBlockedFile } from '../services/start-condition.js';
 import { stopFiles } from '../services/stop-mark.js';
 
 /**
- * How long a start waits for the agent to verify the disk. systemd 239 retries a refused start, so four waits must fit
- * into the interval of the start limit.
+ * How long a start waits for the agent if etcd has already run since the boot. systemd 239 retries a refused start, so
+ * four waits must fit into the interval of the start limit.
  */
-const agentWaitSeconds = 15;
+const restartWaitSeconds = 15;
+/** How long the first start after a boot waits for a working agent, which waits up to five minutes for its peers. */
+const bootWaitSeconds = 420;
+/** How often a waiting start repeats the agent's reason, which includes the time left. */
+const reportSeconds = 15;
 
-/** SERVICE_RESULT values that indicate a failure rather than a clean exit. See systemd.exec(5). */
-const failures = 'signal|exit-code|core-dump|oom-kill|watchdog';
+/** The script's first argument. */
+export type StartCommand = 'wait' | 'check' | 'check-data' | 'record' | 'fallback' | 'stopping' | 'stopped';
 
-const agentRuns =
-  'systemctl show -p ActiveState -p Job etcd-agent.service | grep -qE "^(ActiveState=activ|Job=[1-9])"';
-const uptimeSeconds = 'cut -d . -f 1 /proc/uptime';
-
-interface Guarded {
+/** The paths that the script uses. An empty path disables the checks that need it. */
+export interface ScriptPaths {
+  readonly dataDir: string;
   readonly walDir: string;
-  readonly firstStartPermitFile: string;
-}
-
-/** Builds a script that succeeds if there is either a write-ahead log or the marker file that permits a first start. */
-export function walOrPermitScript({ walDir, firstStartPermitFile }: Guarded): string {
-  return [
-    `rm -f "${startBlockedFile(firstStartPermitFile)}"`,
-    `set -- "${walDir}"/*.wal`,
-    `test -e "$1" || test -e "${firstStartPermitFile}" && exit 0`,
-    `why="there is no write-ahead log in ${walDir}, and a member that starts without its data can lose acknowledged writes"`,
-    'next="next: check that the data volume is mounted; if the data is lost, the agent replaces the member: systemctl start etcd-agent"',
-    refuse(firstStartPermitFile),
-  ].join('; ');
-}
-
-/**
- * Fails the start with the reason in `$why` and the advice in `$next`. The start limit is reset, so that it hides
- * neither this message nor the next attempt. That is safe only if systemd has cleared the previous exit status
- * (240 and later), because it would otherwise retry forever.
- */
-function refuse(firstStartPermitFile: string): string {
-  return [
-    block(firstStartPermitFile, '$why'),
-    'echo "refusing to start etcd: $why"',
-    'echo "$next"',
-    'test "$(systemctl show --value -p ExecMainCode etcd.service)" = 0 && systemctl reset-failed etcd.service',
-    'exit 1',
-  ].join('; ');
-}
-
-function block(firstStartPermitFile: string, why: string): string {
-  const file = startBlockedFile(firstStartPermitFile);
-  return `mkdir -p -m 755 "${dirname(file)}"; echo "${why}" >"${file}"`;
-}
-
-interface RecordedStart {
-  readonly startedWithFile: string;
   readonly binary: string;
   readonly environmentFile: string;
   readonly trustFiles: readonly string[];
-}
-
-/**
- * Builds a script that saves etcd's startup configuration to a file (see started-with.ts). If the write fails, the
- * script removes the old file, which is now stale.
- */
-export function recordStartScript(start: RecordedStart): string {
-  const { startedWithFile } = start;
-  const next = `"${startedWithFile}.new"`;
-  return `${configuration(start)} >${next} && mv ${next} "${startedWithFile}" || rm -f "${startedWithFile}"`;
-}
-
-function configuration({ binary, environmentFile, trustFiles }: RecordedStart): string {
-  const trusted = trustFiles.map((path) => `"${path}"`).join(' ');
-  return `{ stat -Lc %d:%i "${binary}" && cat ${trusted || '/dev/null'} | sha256sum && cat "${environmentFile}"; }`;
-}
-
-interface VerifiedDisk extends Guarded {
+  readonly firstStartPermitFile: string;
   readonly diskVerifiedFile: string;
-  readonly dataDir: string;
+  readonly bootPermitFile: string;
+  readonly startedWithFile: string;
 }
 
-/**
- * Builds the script that skips the start at boot, which the agent repeats once it has verified the disk. A failure would
- * mark every boot as degraded, and waiting would delay it. Later attempts find the file that this one writes.
- */
-export function skipAtBootScript({ diskVerifiedFile, firstStartPermitFile }: VerifiedDisk): string {
-  const files = [diskVerifiedFile, stopFiles(diskVerifiedFile).mark, startBlockedFile(firstStartPermitFile)];
-  return [
-    `${files.map((file) => `test -e "${file}"`).join(' || ')} && exit 0`,
-    'systemctl is-system-running | grep -qE "^(initializing|starting)" || exit 0',
-    block(firstStartPermitFile, 'the agent has not verified the data directory since the host booted'),
-    'echo "etcd-agent starts etcd after it has verified the data directory"',
-    'exit 1',
-  ].join('; ');
+export function renderStartScript(paths: ScriptPaths): string {
+  return [variables(paths), queries, refusals, waiting, checks, stops, dispatch].join('\n');
 }
 
-/**
- * Builds a script that restores `diskVerifiedFile` if the WAL matches the stop mark (see stop-mark.ts), and
- * otherwise waits for the agent. It does not decide whether etcd starts; `requireVerifiedScript` does.
- *
- * If the binary, CAs or settings have changed, a running agent decides instead, because it checks the etcd version and
- * reverts foreign changes. The agent ends the wait by deleting the start-blocked file.
- */
-export function obtainVerificationScript(disk: VerifiedDisk, start: RecordedStart | undefined): string {
-  const { diskVerifiedFile: verified, dataDir, walDir, firstStartPermitFile } = disk;
-  const { mark, suspended } = stopFiles(verified);
-  const blocked = startBlockedFile(firstStartPermitFile);
-  const effective = 'grep -v ^ETCD_INITIAL_CLUSTER';
-  const isUnchanged =
-    start === undefined
-      ? 'true'
-      : `test "$(${configuration(start)} | ${effective})" = "$(${effective} "${start.startedWithFile}")"`;
-  const isResumable = [
-    `test -e "${suspended}"`,
-    `test "$ETCD_DATA_DIR" = "${dataDir}"`,
-    `test "\${ETCD_WAL_DIR:-$ETCD_DATA_DIR/member/wal}" -ef "${walDir}"`,
-    `{ ${isUnchanged} || ! ${agentRuns}; }`,
-    `sum=$(${fingerprint(disk)})`,
-    `test "$sum" = "$(cat "${mark}")"`,
-  ].join(' && ');
-  // A file with a WAL position cannot be newer than the stop mark. A file without one is an approval of the current data.
-  const isApproved = `test -e "${verified}" && ! grep -q "[.]wal " "${verified}"`;
-  return [
-    `if test -e "${mark}" && ! { ${isApproved}; }`,
-    `then rm -f "${verified}"`,
-    `${isResumable} && mv "${suspended}" "${verified}"`,
-    'fi',
-    `test -e "${verified}" || ! ${agentRuns} && exit 0`,
-    block(firstStartPermitFile, 'the start is waiting for the agent to verify the data directory'),
-    `test -e "${verified}" && exit 0`,
-    'echo "waiting for etcd-agent to verify the data directory"',
-    `end=$(($(${uptimeSeconds}) + ${agentWaitSeconds}))`,
-    `while test -e "${blocked}" && test "$(${uptimeSeconds})" -lt "$end"`,
-    'do sleep 0.1',
-    'done',
-  ].join('; ');
+function variables(paths: ScriptPaths): string {
+  const { mark, suspended } = stopFiles(paths.diskVerifiedFile);
+  const { firstAttempt, verdict, unverified } = bootFiles(paths.diskVerifiedFile);
+  const values = {
+    data_dir: paths.dataDir,
+    wal_dir: paths.walDir,
+    binary: paths.binary,
+    etcd_conf: paths.environmentFile,
+    first_start_permit: paths.firstStartPermitFile,
+    boot_permit: paths.bootPermitFile,
+    started_with: paths.startedWithFile,
+    blocked: startBlockedFile(paths.firstStartPermitFile),
+    verified: paths.diskVerifiedFile,
+    stop_mark: mark,
+    suspended,
+    first_attempt: firstAttempt,
+    verdict_file: verdict,
+    unverified,
+  };
+  const trusted = paths.trustFiles.map((path) => `'${path}'`).join(' ') || '/dev/null';
+  return `${Object.entries(values)
+    .map(([name, value]) => `${name}='${value}'`)
+    .join('\n')}
+override="echo >$verified && systemctl start etcd"
+
+# Prints the binary, CAs and settings that etcd would start with.
+configuration() {
+    stat -Lc %d:%i "$binary" && cat ${trusted} | sha256sum && cat "$etcd_conf"
+}
+`;
 }
 
-/**
- * Builds the script that refuses a start on an unverified disk, including one that a rewritten etcd.conf names. A start
- * that it allows consumes the stop mark.
- */
-export function requireVerifiedScript(disk: VerifiedDisk): string {
-  const { diskVerifiedFile: verified, dataDir, firstStartPermitFile } = disk;
-  const { mark, suspended } = stopFiles(verified);
-  return [
-    `test "$ETCD_DATA_DIR" = "${dataDir}" && (${matchesWalMark(disk)}) && exec rm -f "${suspended}" "${mark}" "${startBlockedFile(firstStartPermitFile)}"`,
-    `why="the agent has not verified ${dataDir} since the host booted or etcd stopped"`,
-    `test -e "${verified}" || test -e "${mark}" && why="the data in ${dataDir} or the etcd configuration has changed since etcd last ran, and the agent has not verified the change"`,
-    'next="next: systemctl start etcd-agent"',
-    `${agentRuns} && next="next: coordinator status (the agent reports: $(systemctl show --value -p StatusText etcd-agent.service))"`,
-    refuse(firstStartPermitFile),
-  ].join('; ');
+/** The formats are defined in started-with.ts, stop-mark.ts, wal-mark.ts and boot-files.ts. */
+const queries = `agent_runs() {
+    systemctl show -p ActiveState -p Job etcd-agent.service | grep -qE '^(ActiveState=activ|Job=[1-9])'
 }
 
-/** Builds an `ExecCondition=` script that runs the start checks if a later drop-in has cleared `ExecStartPre=`. */
-export function fallbackChecksScript(disk: VerifiedDisk, start: RecordedStart | undefined): string {
-  return [
-    `systemctl show -p ExecStartPre etcd.service | grep -qF "${disk.diskVerifiedFile}" && exit 0`,
-    // Unlike other exit codes, 255 fails the start instead of skipping it.
-    `(${walOrPermitScript(disk)}) || exit 255`,
-    `(${obtainVerificationScript(disk, start)})`,
-    `(${requireVerifiedScript(disk)}) || exit 255`,
-  ].join('; ');
+agent_is_installed() {
+    systemctl show -p LoadState etcd-agent.service | grep -qv not-found
 }
 
-/**
- * Builds the script that runs before a requested stop. It ends the verification unless etcd has the newest WAL segment
- * open: a copy that replaced the WAL of a running etcd can be recent enough to contain the WAL mark.
- */
-export function beforeStopScript({ diskVerifiedFile, walDir }: VerifiedDisk): string {
-  return [
-    `test -n "$MAINPID" && test -e "${diskVerifiedFile}" || exit 0`,
-    `for newest in "${walDir}"/*.wal; do true; done`,
-    'for fd in /proc/"$MAINPID"/fd/*; do test "$fd" -ef "$newest" && exit 0; done',
-    `rm -f "${diskVerifiedFile}"`,
-  ].join('; ');
+read_uptime() {
+    IFS=. read -r now rest </proc/uptime
 }
 
-/**
- * Builds the script that runs after etcd has exited or a start has failed. It keeps `diskVerifiedFile` only after a
- * crash that left the WAL intact. After a requested stop, it writes the stop mark. The agent deletes the
- * file before its own stops, so they leave no mark. EXIT_CODE is unset if etcd did not run.
- */
-export function afterStopScript(disk: VerifiedDisk): string {
-  const { diskVerifiedFile: verified } = disk;
-  const { mark, suspended } = stopFiles(verified);
-  return [
-    `if test -n "$EXIT_CODE" && (${matchesWalMark(disk)})`,
-    'then if systemctl list-jobs --no-legend etcd.service | grep -qE " (stop|restart) "',
-    `then sum=$(${fingerprint(disk)}) && echo "$sum" >"${mark}.new" && mv "${mark}.new" "${mark}" && mv "${verified}" "${suspended}"`,
-    `else case "$SERVICE_RESULT" in ${failures}) exit 0 ;; esac`,
-    'fi',
-    'fi',
-    `rm -f "${verified}"`,
-  ].join('; ');
+has_wal() {
+    set -- "$wal_dir"/*.wal
+    test -e "$1"
 }
 
-/** Prints the stop mark for the current WAL. */
-function fingerprint({ dataDir, walDir }: VerifiedDisk): string {
-  return [
-    `dir=$(stat -Lc %d:%i "${dataDir}")`,
-    `cd "${walDir}"`,
-    'for newest in *.wal; do true; done',
-    'sum=$(sha1sum "$newest")',
-    'echo $(cat /proc/sys/kernel/random/boot_id) $dir $sum *.wal',
-  ].join(' && ');
+has_run_since_boot() {
+    test -e "$started_with" || test -e "$stop_mark"
 }
 
-/**
- * Fails unless `diskVerifiedFile` exists. If that file records a WAL position or checksum (see wal-mark.ts), the script
- * also checks the WAL against it. This is cheap: hashing a full segment takes about 0.1 s, and etcd is about to read the
- * segment anyway.
- */
-function matchesWalMark({ diskVerifiedFile, dataDir, walDir }: VerifiedDisk): string {
-  return [
-    `test -e "${diskVerifiedFile}" || exit 1`,
-    `{ read -r boot; read -r member dir segment at bytes; read -r sum; } <"${diskVerifiedFile}"`,
-    `test -n "$bytes" && cd "${walDir}" || exit 0`,
-    `test "$dir" = "$(stat -Lc %d:%i "${dataDir}")" || exit 1`,
-    'set -- *.wal',
-    'test "$segment" "<" "$1" && exit 0',
-    'test "$bytes" = "$(echo $(od -An -v -tx1 -j "$at" -N 16 "$segment"))" || exit 1',
-    'test -z "$sum" || test "$sum" = "$(head -c "$at" "$segment" | sha1sum | head -c 40)"',
-  ].join('; ');
+has_boot_permit() {
+    test -s "$boot_permit" && has_wal && test "$ETCD_DATA_DIR" = "$data_dir" || return 1
+    test "$(cat "$boot_permit")" = "$(stat -Lc %i "$data_dir") $(stat -Lc %i "$wal_dir")"
 }
+
+is_configuration_unchanged() {
+    test -n "$started_with" || return 0
+    current=$(configuration | grep -v ^ETCD_INITIAL_CLUSTER)
+    test "$current" = "$(grep -v ^ETCD_INITIAL_CLUSTER "$started_with")"
+}
+
+# Prints the stop mark for the current WAL.
+fingerprint() (
+    dir=$(stat -Lc %d:%i "$data_dir") && cd "$wal_dir" || exit 1
+    for newest in *.wal; do true; done
+    sum=$(sha1sum "$newest") || exit 1
+    echo $(cat /proc/sys/kernel/random/boot_id) $dir $sum *.wal
+)
+
+# Succeeds if the disk is verified, and the WAL still contains the position that the agent last recorded.
+matches_wal_mark() (
+    test -e "$verified" || exit 1
+    { read -r boot; read -r member dir segment at bytes; read -r sum; } <"$verified"
+    test -n "$bytes" && cd "$wal_dir" || exit 0
+    test "$dir" = "$(stat -Lc %d:%i "$data_dir")" || exit 1
+    set -- *.wal
+    test "$segment" '<' "$1" && exit 0
+    test "$bytes" = "$(echo $(od -An -v -tx1 -j "$at" -N 16 "$segment"))" || exit 1
+    test -z "$sum" || test "$sum" = "$(head -c "$at" "$segment" | sha1sum | head -c 40)"
+)
+`;
+
+const refusals = `# Records why a start is waiting or was refused. Each argument is one line.
+block() {
+    mkdir -p -m 755 "\${blocked%/*}"
+    printf '%s\\n' "$@" >"$blocked"
+}
+
+# Fails the start. The first argument is the reason, and the others are the next steps.
+refuse() {
+    block "$@"
+    printf 'refusing to start etcd: %s\\n' "$1"
+    shift
+    printf '%s\\n' "$@"
+    # The start limit would hide this message. systemd 239 keeps the previous exit status, and would retry forever.
+    test "$(systemctl show --value -p ExecMainCode etcd.service)" = 0 && systemctl reset-failed etcd.service
+    exit 1
+}
+
+require_data() {
+    has_wal || test -e "$first_start_permit" && return
+    why="there is no write-ahead log in $wal_dir"
+    mount='next: check that the data volume is mounted, then: systemctl start etcd'
+    if agent_is_installed; then
+        refuse "$why" "$mount" 'if the data is lost, the agent replaces the member: systemctl start etcd-agent'
+    fi
+    refuse "$why" "$mount" "if the data is lost, replace the member with etcdctl, update $etcd_conf, then:" \\
+        "touch $first_start_permit && systemctl start etcd"
+}
+
+refuse_unverified() {
+    require_data
+    why="the agent has not verified $data_dir since the host booted or etcd stopped"
+    if test -e "$verified" || test -e "$stop_mark"; then
+        why="the data in $data_dir or the etcd configuration has changed since etcd last ran"
+    fi
+    case "$verdict" in
+    refuse | repair) refuse "$why" "etcd-agent: $reason" 'next: etcd-agent status' ;;
+    esac
+    anyway="if no other node has newer data and this one was not removed or replaced: $override"
+    if agent_runs; then
+        reason=\${reason:-$(systemctl show --value -p StatusText etcd-agent.service)}
+        refuse "$why" "etcd-agent: \${reason:-not responding}" 'next: etcd-agent status' "$anyway"
+    fi
+    if agent_is_installed; then
+        refuse "$why" 'next: systemctl start etcd-agent; if that fails: etcd-agent status' "$anyway"
+    fi
+    refuse "$why" 'next: reinstall etcd-agent' "$anyway"
+}
+`;
+
+const waiting = `# After a requested stop, accepts exactly the WAL that etcd left. If the configuration has changed, a running agent
+# decides instead, because it checks the etcd version and reverts foreign changes.
+resume_after_stop() {
+    test -e "$stop_mark" || return
+    # A file without a WAL position is an approval of the current data.
+    test -e "$verified" && ! grep -q '[.]wal ' "$verified" && return
+    rm -f "$verified"
+    test -e "$suspended" && test "$ETCD_DATA_DIR" = "$data_dir" || return
+    test "\${ETCD_WAL_DIR:-$ETCD_DATA_DIR/member/wal}" -ef "$wal_dir" || return
+    is_configuration_unchanged || ! agent_runs || return
+    sum=$(fingerprint) && test "$sum" = "$(cat "$stop_mark")" && mv "$suspended" "$verified"
+}
+
+# The agent ends the wait by deleting $blocked. An operator ends it with an approval that has no content.
+is_released() {
+    test ! -e "$blocked" || { test -e "$verified" && ! grep -q . "$verified"; }
+}
+
+# Succeeds if the agent has written a verdict since the last call.
+read_verdict() {
+    test -e "$verdict_file" || return 1
+    previous=$sequence
+    { read -r last_verdict sequence; read -r last_reason; } <"$verdict_file"
+    test "$sequence" != "$previous"
+}
+
+# Waits until the start is released, and fails if the agent refuses it, stays silent after $1, or at $2 (uptimes).
+wait_for_agent() {
+    read_verdict
+    silent_at=$now
+    agent_runs && silent_at=$((now + ${agentSilenceSeconds}))
+    report_at=$now
+    until is_released; do
+        read_uptime
+        if read_verdict; then
+            verdict=$last_verdict
+            reason=$last_reason
+            test "$verdict" = refuse && return 1
+            silent_at=$((now + ${agentSilenceSeconds}))
+            if test "$now" -ge "$report_at"; then
+                printf 'etcd-agent: %s\\n' "$reason"
+                test "$verdict" = wait && echo "if no other node has newer data, skip the wait: $override"
+                report_at=$((now + ${reportSeconds}))
+            fi
+        fi
+        test "$now" -ge "$1" && test "$now" -ge "$silent_at" && return 1
+        test "$now" -ge "$2" && return 1
+        sleep 0.1
+    done
+    return 0
+}
+
+# The first start after a boot stays pending, so that units that are ordered after etcd wait for it.
+wait_at_boot() {
+    test -s "$first_attempt" || echo "$now" >"$first_attempt"
+    read -r first <"$first_attempt"
+    grace_end=$((first + ${agentGraceSeconds}))
+    end=$((first + ${bootWaitSeconds}))
+    test "$end" -ge $((now + ${agentSilenceSeconds})) || end=$((now + ${agentSilenceSeconds}))
+    if has_boot_permit && test "$now" -lt "$grace_end"; then
+        echo "if the agent is not working in $((grace_end - now)) s, etcd starts without the verification"
+        echo "if no other node has newer data, skip the wait: $override"
+    fi
+    wait_for_agent "$grace_end" "$end" && return
+    # An agent that cannot delete the permit, for example on a read-only disk, has still left its verdict.
+    test "$now" -ge "$silent_at" && test "\${last_verdict:-wait}" = wait && has_boot_permit || return 1
+    echo "no etcd-agent is working: starting etcd although the disk was not verified"
+    echo 'next: etcd-agent status'
+    date -u +%Y-%m-%dT%H:%M:%SZ >"$unverified"
+    cat /proc/sys/kernel/random/boot_id >"$verified"
+}
+
+obtain_verification() {
+    rm -f "$blocked"
+    resume_after_stop
+    test -e "$verified" && return
+    if has_run_since_boot; then
+        require_data
+        agent_runs || refuse_unverified
+    else
+        agent_runs || test -s "$boot_permit" || refuse_unverified
+    fi
+    # A cancelled start is no longer a request to the agent.
+    trap 'rm -f "$blocked"; exit 0' TERM
+    block 'the start is waiting for the agent to verify the data directory'
+    test -e "$verified" && return
+    echo 'waiting for etcd-agent to verify the data directory'
+    read_uptime
+    if has_run_since_boot; then
+        wait_for_agent $((now + ${restartWaitSeconds})) $((now + ${restartWaitSeconds}))
+    else
+        wait_at_boot
+    fi
+    test -e "$verified" || refuse_unverified
+}
+`;
+
+const checks = `# Runs as a separate process, because the agent may have restored etcd.conf during the wait.
+require_verified() {
+    require_data
+    test "$ETCD_DATA_DIR" = "$data_dir" && matches_wal_mark || refuse_unverified
+    rm -f "$suspended" "$stop_mark" "$blocked"
+}
+
+# If the write fails, the previous record is stale and must be removed.
+record_start() {
+    configuration >"$started_with.new" && mv "$started_with.new" "$started_with" || rm -f "$started_with"
+}
+
+# Runs the checks if a later drop-in has cleared ExecStartPre=. Exit code 255 fails the start instead of skipping it.
+run_cleared_checks() {
+    systemctl show -p ExecStartPre etcd.service | grep -qF "$0" && return
+    trap 'rm -f "$blocked"; exit 1' TERM
+    (obtain_verification) && (require_verified) || exit 255
+    test -z "$started_with" || record_start
+}
+`;
+
+const stops = `# A copy that replaced the WAL of a running etcd can be recent enough to contain the WAL mark, so the verification ends
+# unless etcd has the newest segment open.
+before_stop() {
+    test -n "$MAINPID" && test -e "$verified" || return 0
+    for newest in "$wal_dir"/*.wal; do true; done
+    for fd in /proc/"$MAINPID"/fd/*; do
+        test "$fd" -ef "$newest" && return
+    done
+    rm -f "$verified"
+}
+
+# Keeps the verification only after a crash that left the WAL intact. After a requested stop, writes the stop mark. The
+# agent ends the verification before its own stops, so they leave no mark. EXIT_CODE is unset if etcd did not run.
+after_stop() {
+    if test -n "$EXIT_CODE" && matches_wal_mark; then
+        if systemctl list-jobs --no-legend etcd.service | grep -qE ' (stop|restart) '; then
+            sum=$(fingerprint) && echo "$sum" >"$stop_mark.new" && mv "$stop_mark.new" "$stop_mark" &&
+                mv "$verified" "$suspended"
+        else
+            case "$SERVICE_RESULT" in signal | exit-code | core-dump | oom-kill | watchdog) return ;; esac
+        fi
+    fi
+    rm -f "$verified"
+}
+`;
+
+const commands: Readonly<Record<StartCommand, string>> = {
+  wait: 'obtain_verification',
+  check: 'require_verified',
+  'check-data': 'require_data; rm -f "$blocked"',
+  record: 'record_start',
+  fallback: 'run_cleared_checks',
+  stopping: 'before_stop',
+  stopped: 'after_stop',
+};
+
+const dispatch = `verdict= last_verdict= reason= sequence=
+case "$1" in
+${Object.entries(commands)
+  .map(([name, body]) => `${name}) ${body} ;;`)
+  .join('\n')}
+*) exit 2 ;;
+esac
+`;

@@ -117,9 +117,16 @@ export function stateFromProperties(
 
 /** Whether the unit is running its pre-start checks, or may have failed in one of them. */
 export function mayBeBlocked(shown: ShownProperties): boolean {
-  return (
-    ['condition', 'start-pre'].includes(shown.get('SubState') ?? '') || shown.get('ActiveState') === 'failed'
-  );
+  return isInStartChecks(shown) || shown.get('ActiveState') === 'failed';
+}
+
+/** Whether a start that an operator, another unit or the boot requested is in its pre-start checks. */
+export function isRequestedStartPending(shown: ShownProperties): boolean {
+  return isInStartChecks(shown) && shown.get('NRestarts') === '0';
+}
+
+function isInStartChecks(shown: ShownProperties): boolean {
+  return ['condition', 'start-pre'].includes(shown.get('SubState') ?? '');
 }
 
 /** Whether the unit starts at boot. Returns `unknown` for inconclusive states such as `static` and `generated`. */

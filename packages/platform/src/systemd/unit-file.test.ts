@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { runProgram } from '../process/run-program.js';
 import type { EtcdUnit } from '../services/service-manager.js';
 import { temporaryDirectory } from '../testing/scratch.js';
-import { renderBaseUnit, renderDropIn, unitFileHead } from './unit-file.js';
+import { renderBaseUnit, renderDropIn, renderScript, unitFileHead } from './unit-file.js';
 
 const unit: EtcdUnit = {
   binary: '/usr/bin/etcd',
@@ -21,12 +21,14 @@ test('the drop-in overrides the etcd command line, start conditions and restart 
   // The scripts themselves are tested in start-condition.test.ts.
   const settings = lines
     .filter((line) => /^[^#]/.test(line))
-    .map((line) => line.replace(/\/bin\/sh -c '[^']+'$/, 'SCRIPT'));
+    .map((line) => line.replace('/bin/sh /etc/systemd/system/etcd.service.d/etcd-agent.sh ', ''));
   expect(settings).toEqual([
     '[Unit]',
     'StartLimitIntervalSec=60',
     'StartLimitBurst=3',
     'ConditionPathExists=',
+    ...['DefaultDependencies=no', 'Requires=sysinit.target', 'After=sysinit.target basic.target'],
+    ...['Conflicts=shutdown.target', 'Before=shutdown.target'],
     '[Service]',
     'Type=notify',
     ...['ExecCondition=', 'ExecStartPre=', 'ExecStartPost=', 'ExecReload=', 'ExecStop=', 'ExecStopPost='],
@@ -35,9 +37,8 @@ test('the drop-in overrides the etcd command line, start conditions and restart 
     expect.stringMatching(/^UnsetEnvironment=.*\bhttps_proxy\b.*\bHTTPS_PROXY\b/),
     expect.stringMatching(/^UnsetEnvironment=.*\bETCD_CONFIG_FILE\b.*\bETCD_WAL_DIR\b/),
     'DynamicUser=no',
-    'ExecStartPre=+SCRIPT',
-    ...['ExecCondition=+SCRIPT', 'ExecCondition=+SCRIPT', 'ExecStartPre=-+SCRIPT', 'ExecStartPre=+SCRIPT'],
-    ...['ExecStop=-+SCRIPT', 'ExecStopPost=-+SCRIPT'],
+    ...['ExecStartPre=+wait', 'ExecStartPre=+check', 'ExecCondition=+fallback'],
+    ...['ExecStop=-+stopping', 'ExecStopPost=-+stopped', 'ExecStartPre=+check-data'],
     'ExecStart=',
     'ExecStart=/usr/bin/etcd',
     'EnvironmentFile=',
@@ -46,7 +47,7 @@ test('the drop-in overrides the etcd command line, start conditions and restart 
     'User=etcd',
     'Group=etcd',
     'ExecStartPost=-+/bin/rm -f /var/lib/etcd-agent/permit',
-    'ExecStop=-+SCRIPT',
+    expect.stringMatching(/^ExecStop=-\+.*reset-failed/),
     'Restart=on-abnormal',
     expect.stringMatching(/^RestartForceExitStatus=0 1 2 .* 255 SIGHUP SIGINT SIGPIPE SIGTERM$/),
     'RestartSec=100ms',
@@ -58,14 +59,14 @@ test('the drop-in overrides the etcd command line, start conditions and restart 
 test('the user is set only if given, and the start condition checks a separate WAL directory', () => {
   const text = renderDropIn({ ...unit, walDir: '/ssd/wal', workingDirectory: '/srv' });
   expect(text).not.toMatch(/^(User|Group)=/m);
-  expect(text).toContain('"/ssd/wal"/*.wal');
+  expect(renderScript({ ...unit, walDir: '/ssd/wal' })).toContain("\nwal_dir='/ssd/wal'\n");
   expect(text).toContain('\nWorkingDirectory=/srv\n');
 });
 
 test("if the agent's approval of the data is not required, the drop-in's only start check is that a WAL exists", () => {
   const { diskVerifiedFile: _, ...without } = unit;
   expect(renderDropIn(without).match(/^(ExecCondition|ExecStartPre|ExecStopPost)=.+/gm)).toEqual([
-    expect.stringMatching(/^ExecStartPre=\+.*there is no write-ahead log/),
+    expect.stringMatching(/^ExecStartPre=\+.* check-data$/),
   ]);
 });
 
@@ -76,7 +77,7 @@ test("a user without a group resets the group set by the distribution's unit", (
 test('a percent sign in a path is escaped, and a binary path with a space is quoted', () => {
   const text = renderDropIn({ ...unit, binary: '/opt/my etcd/etcd', dataDir: '/data/100%/x' });
   expect(text).toContain('\nExecStart="/opt/my etcd/etcd"\n');
-  expect(text).toContain('"/data/100%%/x/member/wal"/*.wal');
+  expect(text).toContain('RequiresMountsFor=/data/100%%/x\n');
 });
 
 test.each([
@@ -84,13 +85,14 @@ test.each([
   ['a line feed', { environmentFile: '/etc/x\nExecStart=/bin/sh' }],
   ['a glob', { walDir: '/var/*' }],
   ['a variable', { binary: '/usr/bin/$ETCD' }],
+  ['a single quote', { bootPermitFile: "/var/'x" }],
   ['a quote', { binary: '/usr/bin/"etcd' }],
   ['a path with ..', { firstStartPermitFile: '/var/lib/../../tmp/permit' }],
   ['an empty path', { firstStartPermitFile: '' }],
   ['a path with the | prefix of a triggering condition', { diskVerifiedFile: '|/run/etcd-agent/cleared' }],
   ['a user with a line feed', { user: 'etcd\nUser=root' }],
 ])('rendering the etcd drop-in fails for a setting with %s', (_what, change) => {
-  expect(() => renderDropIn({ ...unit, ...change })).toThrow(
+  expect(() => [renderDropIn, renderScript].map((render) => render({ ...unit, ...change }))).toThrow(
     expect.objectContaining({ name: 'ServiceError' }),
   );
 });

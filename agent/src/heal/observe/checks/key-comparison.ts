@@ -39,9 +39,18 @@ export class KeyComparison {
   private endedMs: number;
   private notBeforeMs = Number.NEGATIVE_INFINITY;
   private running = false;
+  /** Receives the result of the next conclusive comparison, if one was requested. */
+  private onResult: ((result: 'equal' | 'different') => void) | undefined;
 
   constructor(private readonly host: Pick<AgentHost, 'clock' | 'connectEtcd' | 'log'>) {
     this.endedMs = this.nowMs;
+  }
+
+  /** Compares the local member with a peer as soon as both are healthy, whatever the size of the database. */
+  request(): Promise<'equal' | 'different'> {
+    return new Promise((resolve) => {
+      this.onResult = resolve;
+    });
   }
 
   /** Returns the latest result, and starts a background comparison if one is due. */
@@ -62,7 +71,10 @@ export class KeyComparison {
       return this.facts;
     }
     const statuses = observation.endpoints.flatMap(({ status }) => status ?? []);
-    const pair = pairToCompare(seen, statuses, this.nowMs - this.endedMs);
+    const pair =
+      this.onResult === undefined
+        ? pairToCompare(seen, statuses, this.nowMs - this.endedMs)
+        : pairToCompare(seen, statuses, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);
     if (pair !== undefined)
       void this.begin(async () => {
         const hashes = await read(pair);
@@ -78,7 +90,7 @@ export class KeyComparison {
 
   /** Runs a comparison. If `compare` returns undefined, the comparison was inconclusive and is retried later. */
   private async begin(compare: () => Promise<HashFacts | undefined>): Promise<void> {
-    const { about } = this;
+    const { about, onResult } = this;
     this.running = true;
     const facts = await compare().catch((error: unknown) => {
       this.host.log.warn({ err: error }, 'cannot compare data between members');
@@ -88,6 +100,9 @@ export class KeyComparison {
     if (facts === undefined) this.notBeforeMs = this.nowMs + retryMs;
     else this.endedMs = this.nowMs;
     if (about === this.about) this.facts = facts ?? nothingKnown;
+    if (facts === undefined || onResult === undefined) return;
+    this.onResult = undefined;
+    onResult(facts.kind === 'differ' || facts.kind === 'unclear' ? 'different' : 'equal');
   }
 
   /**

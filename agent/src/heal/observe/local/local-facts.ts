@@ -122,6 +122,7 @@ export function serviceFacts(
     detail,
     stoppedCleanly: state.kind === 'inactive' && state.stoppedCleanly,
     ...(state.kind === 'inactive' && state.isPlanned && { isStopPlanned: true }),
+    ...(state.kind === 'conditionFailed' && state.isRequested && { isStartWaiting: true }),
     upMs: Math.max(measured.forMs, startedAt === undefined ? 0 : measured.wallMs - startedAt),
     forMs: measured.forMs,
     failedStarts: measured.failedStarts,

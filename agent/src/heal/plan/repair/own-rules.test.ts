@@ -80,7 +80,7 @@ describe('a stopped etcd with intact data', () => {
     });
 
     it('waits five minutes without quorum, because a stale disk could lose acknowledged writes', () => {
-      waits(alone(299_000, { cluster: lost }), /no agent is responding.*starts anyway in 1 s/);
+      waits(alone(299_000, { cluster: lost }), /starts anyway in 1 s.*no agent is responding/);
       expect(planHeal(alone(300_000, { cluster: lost })).decision).toMatchObject(started);
     });
 
@@ -114,7 +114,7 @@ describe('a stopped etcd with intact data', () => {
     it('waits one minute before starting if it could have formed a quorum with the unreachable nodes', () => {
       waits(
         withSomePeers({ unasked: 59_000, someUnasked: 59_000 }, one),
-        /waiting for etcd0, which.*starts anyway in 1 s/,
+        /starts anyway in 1 s.*waiting for etcd0, which/,
       );
       expect(planHeal(withSomePeers({ unasked: 60_000, someUnasked: 60_000 }, one)).decision).toMatchObject({
         step: { kind: 'startEtcd' },

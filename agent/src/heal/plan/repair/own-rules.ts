@@ -167,8 +167,9 @@ export function startEtcd(observed: ObservedState): HealOutcome {
 export function startChecked(rule: WaitRule, observed: ObservedState): HealOutcome {
   const { service, disk, peers, me } = observed;
   if (me.versionObjection !== undefined) return block(`${rule}/versionSkipped`, me.versionObjection);
-  const waitMs =
-    service.failedStarts === 0 ? 0 : Math.min(1_000 * 2 ** (service.failedStarts - 1), backoffMsMax);
+  // An operator who starts etcd has probably fixed the cause of the failures.
+  const skipsBackoff = service.failedStarts === 0 || service.isStartWaiting === true;
+  const waitMs = skipsBackoff ? 0 : Math.min(1_000 * 2 ** (service.failedStarts - 1), backoffMsMax);
   // If a start condition failed, etcd did not run, so its log has no reason.
   const why = (service.kind === 'conditionFailed' ? service.detail : observed.exits.text).slice(0, 200);
   if (service.forMs < waitMs)
@@ -188,7 +189,7 @@ export function startChecked(rule: WaitRule, observed: ObservedState): HealOutco
   if (asks !== undefined)
     return block(
       `${rule}/askingOthers`,
-      `waiting for the other agents to rule out stale data (${disk.why}): ${asks.why}; etcd starts anyway in ${timeText(asks.forMs)}`,
+      `etcd starts anyway in ${timeText(asks.forMs)}; waiting for the other agents to rule out stale data (${disk.why}): ${asks.why}`,
       Object.fromEntries(
         peers.flatMap((peer) => (peer.kind === 'silent' ? [[peer.node, peer.why.slice(0, 200)]] : [])),
       ),

@@ -1,0 +1,73 @@
+import { expect, test } from 'vitest';
+import { planBootPermit, planStartVerdict } from './boot-permit.js';
+import type { ObservedState } from './observed-state.js';
+import { planHeal } from './plan-heal.js';
+import { id, journal, observed, silent, stopped, wiped } from './testdata/observed-states.js';
+import { data, me, stepOf, waits } from './testdata/plan-assertions.js';
+
+const blocked = stopped({ kind: 'conditionFailed' });
+const outage = {
+  cluster: { kind: 'unknown', why: 'no response', answering: 0 },
+  peers: [silent(1), silent(2)],
+} as const;
+const checked = {
+  kind: 'checked',
+  position: { term: '2', index: '10' },
+  why: 'its WAL ends at index 10',
+  remembered: undefined,
+  behind: false,
+  forMs: 0,
+} as const;
+const behind = { disk: { ...checked, behind: true } };
+const restoring = { me: me({ underOperation: { operation: 'x', command: 'coordinator restore --resume' } }) };
+const lateAddress = (forMs: number) => ({
+  ...stopped({ kind: 'conditionFailed', forMs }),
+  me: me({ addressHere: false }),
+});
+const otherCluster = { kind: 'present', clusterId: id(9) as never, memberId: id(9) } as const;
+
+test.each<[string, string, Partial<ObservedState>]>([
+  ['the member is healthy', 'grant', {}],
+  ['healing is in watch mode', 'grant', { policy: { ...observed().policy, mode: 'watch' } }],
+  ['etcd is stopped', 'keep', stopped({ kind: 'inactive', stoppedCleanly: true })],
+  ['the cluster has no quorum', 'keep', { ...blocked, ...outage }],
+  ['the data is on another file system than before', 'keep', { data: data({ fileSystem: 'other' }) }],
+  ['the node is fenced while etcd is running', 'revoke', { fencedBy: 99 }],
+  ['the node was removed', 'revoke', { me: me({ unwantedBy: 'generation 9 excludes it' }) }],
+  ['the disk was rolled back', 'revoke', { ...blocked, ...outage, ...behind }],
+  ['a repair is about to begin', 'revoke', wiped()],
+  ['a repair is in progress', 'revoke', { journal: journal() }],
+  ['an operator has requested a replacement', 'revoke', { order: { by: 'root' } }],
+  ['a restore is in progress', 'revoke', restoring],
+  ['the data belongs to another cluster', 'revoke', { data: data({ wal: otherCluster }) }],
+  ['the installed etcd skips a minor version', 'revoke', { me: me({ versionObjection: '3.4 to 3.6' }) }],
+])('if %s, the decision for the boot permit is: %s', (_what, expected, change) => {
+  const state = observed(change);
+  expect(planBootPermit(state, planHeal(state))).toBe(expected);
+});
+
+test.each<[string, string | undefined, Partial<ObservedState>]>([
+  ['the agent is waiting for its peers', 'wait', { ...outage, disk: checked }],
+  ['the agent still has to start etcd', undefined, { disk: checked }],
+  ['a repair is in progress', 'repair', { journal: journal() }],
+  ['the address is not assigned yet', 'wait', { ...lateAddress(3_000) }],
+  ['the host has kept another address', 'refuse', { ...lateAddress(40_000) }],
+  ['the node is fenced', 'refuse', { fencedBy: 99 }],
+  ['a restore is in progress', 'refuse', restoring],
+  ['the disk was rolled back and the others have no quorum', 'refuse', { ...outage, ...behind }],
+])('if a start is blocked and %s, the verdict is: %s', (_what, expected, change) => {
+  const state = observed({ ...blocked, ...change });
+  expect(planStartVerdict(state, planHeal(state))?.kind).toBe(expected);
+});
+
+test('the verdict for a start that waits for the peers begins with the time left', () => {
+  const state = observed({ ...blocked, ...outage, disk: checked, durations: { unasked: 60_000 } });
+  expect(planStartVerdict(state, planHeal(state))?.reason).toMatch(/^etcd starts anyway in 4 ?m/);
+});
+
+test('after a crash loop, a requested start skips the backoff, but an automatic restart does not', () => {
+  const service = { kind: 'conditionFailed', failedStarts: 7, forMs: 100 } as const;
+  waits(observed({ ...stopped(service), disk: checked }), /attempt 8 in/);
+  const requested = observed({ ...stopped({ ...service, isStartWaiting: true }), disk: checked });
+  expect(stepOf(requested)).toEqual({ kind: 'startEtcd' });
+});
