@@ -46,6 +46,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/hosts/adopt-runbook.test.ts': 420,
   'test/hosts/boot.test.ts': 420,
   'test/hosts/data-safety.test.ts': 330,
+  'test/hosts/dependents.test.ts': 350,
   'test/hosts/el-glibc.test.ts': 70,
   'test/hosts/etcd-install.test.ts': 120,
   'test/hosts/fetch-timer.test.ts': 70,

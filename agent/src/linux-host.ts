@@ -10,6 +10,7 @@ import {
   cpuWaitMs,
   createLogger,
   currentBootId,
+  dependentUnits,
   etcdUnitPaths,
   type Files,
   fileSystemOf,
@@ -36,6 +37,7 @@ import { Store } from './host/state/store.js';
 import { installedEtcd } from './member/binary/etcd-program.js';
 import { scanLargestPrefixes } from './member/data/largest-prefixes.js';
 import { linuxDatabaseFile } from './member/data/replace-database.js';
+import { DependentTracker } from './member/dependents/dependent-tracker.js';
 import { MetricsConnection } from './member/metrics-connection.js';
 import { withLabels } from './member/selinux/label-directories.js';
 import { withPlannedStops } from './member/service/planned-stops.js';
@@ -70,11 +72,17 @@ export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
     kind === 'systemd' ? etcdUnitPaths : { dropIns: [] },
     lock.number,
   );
-  const services = await openServices(kind, config, managed.files, log);
+  const dependents =
+    kind === 'systemd'
+      ? await DependentTracker.open({ files: linuxFiles, paths, clock: systemClock, log }, dependentUnits())
+      : undefined;
+  const manager = await openServices(kind, config, managed.files, log);
+  const services = dependents?.wrap(manager) ?? manager;
   const places = { config, paths, services, files: managed.files };
   return {
     ...linuxSystemPorts(),
     ...places,
+    dependents,
     installedEtcd: installedEtcd(places),
     clock: systemClock,
     accounts: linuxAccounts,

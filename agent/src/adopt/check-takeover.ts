@@ -102,9 +102,10 @@ async function unitProblems(
         fix: 'run this member from a systemd unit file of its own',
       },
     ];
+  if (name === ownUnit) return [];
   return dependents.map((dependent) => ({
-    why: `systemd stops ${dependent} whenever ${name} stops`,
-    fix: `in ${dependent}, replace Requires=, BindsTo= or PartOf=${name} with Wants=, and run systemctl daemon-reload`,
+    why: `${dependent} depends on ${name}, which is masked and replaced by ${ownUnit}`,
+    fix: `in ${dependent}, replace Requires=, BindsTo= or PartOf=${name} with Wants=${ownUnit}, and run systemctl daemon-reload`,
   }));
 }
 

@@ -12,10 +12,12 @@ import type {
   Pressure,
   Resolution,
   ServiceManager,
+  ServiceState,
 } from '@etcd-agent/platform';
 import type {
   AgentMethods,
   ArchiveStatus,
+  DependentView,
   MemberLatency,
   MemberSpec,
   PeerView,
@@ -23,6 +25,7 @@ import type {
   TransferClaim,
 } from '@etcd-agent/protocol';
 import type { AgentConfig, AgentPaths } from './config.js';
+import type { EventLog } from './state/events.js';
 import type { HealStore } from './state/memory.js';
 import type { Store, StoredIdentity } from './state/store.js';
 
@@ -112,6 +115,14 @@ export interface DatabaseFile {
   afterOnline(dataDir: string): Promise<void>;
 }
 
+/** The systemd units that stop or restart together with etcd. */
+export interface Dependents {
+  /** Rejects with a ServiceError if systemd does not respond. */
+  list(): Promise<DependentView[]>;
+  /** Call this with each observation of etcd. It starts the stopped units once etcd is active and `isServing`. */
+  follow(service: ServiceState, isServing: () => Promise<boolean>, events: EventLog): Promise<void>;
+}
+
 export interface AgentHost {
   readonly config: AgentConfig;
   readonly paths: AgentPaths;
@@ -121,6 +132,8 @@ export interface AgentHost {
   readonly keepsForeignCopy?: (path: string) => boolean;
   readonly accounts: Accounts;
   readonly services: ServiceManager;
+  /** Set only under systemd. */
+  readonly dependents?: Dependents | undefined;
   readonly store: Store;
   readonly heal: HealStore;
   readonly log: Logger;

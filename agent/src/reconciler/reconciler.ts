@@ -110,7 +110,9 @@ export async function startReconciler(
   async function tick(): Promise<void> {
     const observed = withSingleStat(host.files);
     const watched = { ...host, files: withReadCache(observed, clock, readCache) };
-    const view = await observeLocal(watched, () => services.observeCached());
+    const serviceState = services.observeCached();
+    const view = await observeLocal(watched, () => serviceState);
+    await host.dependents?.follow(await serviceState, () => isFullMember(host), healer.events);
     const local = narrow(view, clock.monotonicMs() < busyUntilMs);
     const decided = plan(local);
     for (const step of decided.steps) {
@@ -156,6 +158,13 @@ async function noteUncheckedDisk({ services, files, paths }: AgentHost): Promise
   const { kind } = await services.observe();
   const runs = kind === 'active' || kind === 'activating' || kind === 'deactivating' || kind === 'restarting';
   if (!runs) await files.remove(paths.diskVerified);
+}
+
+/** A restore keeps its hold until the data is verified, and a repair keeps its journal until the learner is promoted. */
+async function isFullMember({ store, heal }: AgentHost): Promise<boolean> {
+  const spec = await store.spec();
+  if (spec === undefined) return true;
+  return spec.hold === undefined && (await heal.journal())?.bootstrapId !== spec.cluster.bootstrapId;
 }
 
 function narrow(view: LocalView, startIsRecent: boolean): Local {

@@ -63,6 +63,8 @@ const answers: Handlers<AgentMethods, CallContext> = {
   'node.observe': ({ etcd }, { host, self, reconciler }) =>
     observeNode(host, self, waitingOf(reconciler), { askEtcd: etcd !== 'leave' }),
 
+  'node.dependents': async (_params, { host }) => ({ units: (await host.dependents?.list()) ?? [] }),
+
   'preflight.begin': (params, { preflight }) => preflight.begin(params),
 
   async 'preflight.probe'({ nonce, targets }, { identity }) {

@@ -85,6 +85,7 @@ export {
 export { openProcessServices } from './supervisor/services-process.js';
 export { supervisedProcess } from './supervisor/supervision-record.js';
 export { startThrowawayProcess } from './supervisor/throwaway-process.js';
+export { type DependentUnit, type DependentUnits, dependentUnits } from './systemd/dependent-units.js';
 export { etcdUnitPaths } from './systemd/install-unit.js';
 export {
   type Notify,

@@ -62,6 +62,7 @@ export {
   revocationsSchema,
   serialSchema,
 } from './schemas/certificates.js';
+export { type DependentView, dependentStartMsMax } from './schemas/host/dependent-units.js';
 export {
   type EtcdInstallation,
   etcdFileBytesMax,

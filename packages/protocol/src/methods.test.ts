@@ -17,6 +17,7 @@ describe("the agent's RPC methods", () => {
       'agent.level': 'coordinator',
       'peer.whoami': 'coordinator peer',
       'node.observe': 'coordinator',
+      'node.dependents': 'coordinator',
       'preflight.begin': 'coordinator',
       'preflight.probe': 'coordinator',
       'dns.resolve': 'coordinator',

@@ -3,6 +3,7 @@
  * skipped with the reason, or fails if CI is set.
  */
 import { afterAll, afterEach, beforeEach, test } from 'vitest';
+import { expectDependents, startDependents } from './dependents.js';
 import type { Host } from './host.js';
 import { type Lab, type LabOptions, openLab } from './lab.js';
 
@@ -19,8 +20,12 @@ export async function hostSuite(
   // Each test depends on the previous ones, so tests after a failure would only repeat it, slowly.
   let broken = false;
   beforeEach(({ skip }) => skip(broken, 'an earlier test in this suite failed'));
-  afterEach(({ task }) => {
+  beforeEach(async () => {
+    await Promise.all(lab.hosts.map(startDependents));
+  });
+  afterEach(async ({ task }) => {
     broken ||= task.result?.state === 'fail';
+    if (!broken) await Promise.all(lab.hosts.map(expectDependents));
   });
   defineTests(lab);
 }

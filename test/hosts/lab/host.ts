@@ -54,6 +54,8 @@ interface Running {
 
 export class Host {
   address: string;
+  /** Whether the units in dependents.ts were started, and the test has done nothing since that would stop them. */
+  expectsDependents = false;
   private readonly home: string;
   private readonly disk: Disk;
   private running: Running | undefined;
@@ -129,6 +131,7 @@ export class Host {
 
   /** Resolves when the boot has finished, or waits only for etcd, which may need other hosts. */
   async boot(): Promise<void> {
+    this.expectsDependents = false;
     const console = openSync(join(this.home, 'console.log'), 'a');
     // If this process dies without closing the lab, SIGTERM makes systemd-nspawn shut the host down.
     const enterOwnCgroup = 'echo $$ > "$0/cgroup.procs" && exec setpriv --pdeathsig TERM systemd-nspawn "$@"';
@@ -208,6 +211,7 @@ export class Host {
 
   runWith(options: CommandOptions, program: string, ...args: string[]): Promise<Output> {
     const { firstPid } = this.mustRun();
+    if (mayStopDependents([program, ...args].join(' '))) this.expectsDependents = false;
     return run('nsenter', ['--target', String(firstPid), '--all', '--', program, ...args], options);
   }
 
@@ -248,6 +252,13 @@ export class Host {
     if (this.running === undefined) throw new Error(`${this.name} is powered off`);
     return this.running;
   }
+}
+
+/** Whether a test's own command may stop the units in dependents.ts, or keep the agent from seeing that they stop. */
+function mayStopDependents(command: string): boolean {
+  return /systemctl[^;&|\n]* (stop|restart|try-restart|disable|mask)\b|\b(dpkg|apt|apt-get|dnf|rpm) /.test(
+    command,
+  );
 }
 
 /** systemd-nspawn has one child, which is the host's PID 1 once it has executed systemd. */

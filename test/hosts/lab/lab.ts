@@ -10,6 +10,7 @@ import { acquireLock, type FileLock, LockedError } from '@etcd-agent/platform';
 import { rotating } from '../../support/rotation.js';
 import { makeCgroups } from './cgroups.js';
 import { type CommandOptions, must, type Output, run, until } from './commands.js';
+import { installDependents, startDependents } from './dependents.js';
 import { fromCheckout, Host, type HostSoftware } from './host.js';
 import { layered } from './layers.js';
 import { removeLeftovers } from './leftovers.js';
@@ -141,13 +142,15 @@ export class Lab {
   }
 
   /** Runs the real `coordinator` on a network that reaches the hosts and nothing else. */
-  coordinator(args: readonly string[], options: CommandOptions = {}): Promise<Output> {
+  async coordinator(args: readonly string[], options: CommandOptions = {}): Promise<Output> {
     const program = join(checkout, 'coordinator', 'bin', 'coordinator.js');
     const words = ['--state', this.stateDir, ...args];
-    return run('ip', ['netns', 'exec', labNamespace, process.execPath, program, ...words], {
+    const output = await run('ip', ['netns', 'exec', labNamespace, process.execPath, program, ...words], {
       timeoutMs: 120_000,
       ...options,
     });
+    if (args[0] === 'bootstrap' && output.code === 0) await Promise.all(this.hosts.map(startDependents));
+    return output;
   }
 
   /** Powers all hosts off and removes everything except the root file system. */
@@ -167,6 +170,7 @@ export class Lab {
 
 function prepared(host: Host, prepare: (host: Host) => void): void {
   try {
+    installDependents(host);
     prepare(host);
   } catch (cause) {
     throw new LabFault(`${host.name} cannot be prepared: ${(cause as Error).message}`, { cause });

@@ -97,8 +97,8 @@ function ofPackages(
  */
 async function layerOver(below: string, { name, key, make }: Layer): Promise<string> {
   const digest = createHash('sha256').update(`${below}\n${key}`).digest('hex').slice(0, 12);
-  // Each release has its own layers.
-  const prefix = `layer-${name}-${/root-(\w+)/.exec(below)?.[1]}-`;
+  // Each release, and each position in the stack, has its own layers.
+  const prefix = `layer-${below.split(':').length}-${name}-${/root-(\w+)/.exec(below)?.[1]}-`;
   const layer = join(cache, `${prefix}${digest}`);
   if (existsSync(layer)) return layer;
   // Keeps layers that hosts in another slot have mounted.

@@ -3,10 +3,10 @@ import { copyFileSync, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
-import { until } from './commands.js';
+import { must, until } from './commands.js';
 import type { Host } from './host.js';
 import type { Lab } from './lab.js';
-import { checkout, runDir } from './paths.js';
+import { checkout, labNamespace, runDir } from './paths.js';
 
 export interface Finding {
   readonly node: string;
@@ -111,6 +111,18 @@ export async function check(lab: Lab): Promise<{ code: number | null; findings: 
   // An unreachable node has no other findings.
   expect(findings.filter((finding) => finding.check === 'agent' && finding.result !== 'ok')).toEqual([]);
   return { code, findings };
+}
+
+/** Returns a function that runs etcdctl with the settings of `coordinator env`, and returns its output. */
+export async function openEtcdctl(
+  lab: Lab,
+): Promise<(args: readonly string[], input?: string) => Promise<string>> {
+  const { stdout } = await lab.coordinator(['env', '-o', 'json']);
+  const { variables } = JSON.parse(stdout) as { variables: Record<string, string> };
+  const env = Object.entries(variables).map(([name, value]) => `${name}=${value}`);
+  const program = [join(checkout, '.cache', 'etcd', '3.4.23', 'etcdctl'), '--command-timeout=30s'];
+  return (args, input = '') =>
+    must('ip', ['netns', 'exec', labNamespace, 'env', ...env, ...program, ...args], { input });
 }
 
 export function unitOf(findings: readonly Finding[], node: string): Finding | undefined {

@@ -10,7 +10,12 @@ export const sql = (host: Host, statement: string) =>
   host.run('runuser', '-u', 'postgres', '--', 'psql', '-h', '/tmp', '-Atc', statement);
 
 /** Starts the unit `db` with `etcdSettings` as its `etcd3` section, and creates the table `t`. */
-export async function startPatroni(host: Host, etcdSettings: string, ttl = ttlSeconds): Promise<void> {
+export async function startPatroni(
+  host: Host,
+  etcdSettings: string,
+  ttl = ttlSeconds,
+  { requiresEtcd = false } = {},
+): Promise<void> {
   const programs = await host.must('sh', '-c', 'ls -d /usr/lib/postgresql/*/bin');
   host.write(
     patroniFile,
@@ -32,7 +37,8 @@ postgresql:
   await host.must('chown', '-R', 'postgres:', '/etc/patroni');
   // As in Patroni's own unit, PostgreSQL keeps running when Patroni exits.
   const unit = ['--unit=db', '--uid=postgres', '--property=KillMode=process'];
-  await host.must('systemd-run', ...unit, 'patroni', patroniFile);
+  const dependencies = ['--property=Requires=etcd.service', '--property=After=etcd.service'];
+  await host.must('systemd-run', ...unit, ...(requiresEtcd ? dependencies : []), 'patroni', patroniFile);
   await until('PostgreSQL to take writes', 90_000, async () => {
     const { code, stderr } = await sql(host, 'create table t (id serial)');
     if (code === 0) return { value: true };

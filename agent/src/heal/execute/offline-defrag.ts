@@ -6,6 +6,7 @@
  * the next agent process finds it and starts etcd at once, even while healing is paused.
  */
 import { defragMsMax, type EtcdConnection, EtcdError } from '@etcd-agent/etcd';
+import { ServiceError } from '@etcd-agent/platform';
 import { loadMsPerByte, type MemberSpec, timeText } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { Mutex } from '../../host/mutex.js';
@@ -77,6 +78,8 @@ export class OfflineDefrag {
       pending === undefined || pending.settings.length > 0 || pending.trust || pending.program;
     const obstacle = restartObstacle(observed, isPending);
     if (obstacle !== undefined) return { obstacle };
+    const dependents = await this.dependentObstacle();
+    if (dependents !== undefined) return { obstacle: dependents };
     return host.database.findTool(host, spec.etcd.dataDir).then(
       (tool) => ({ tool }),
       (error: unknown) => ({ obstacle: (error as Error).message }),
@@ -127,6 +130,19 @@ export class OfflineDefrag {
     this.closing.abort(new Error('the agent is shutting down'));
     this.copying.abort(this.closing.signal.reason);
     await this.running;
+  }
+
+  /** A pause of the member harms an application less than its own restart, which is a failover for Patroni. */
+  private async dependentObstacle(): Promise<string | undefined> {
+    try {
+      const units = (await this.host.dependents?.list()) ?? [];
+      const bound = units.filter(({ isBound, state }) => isBound && ['running', 'changing'].includes(state));
+      const names = bound.map(({ name }) => name).join(', ');
+      return names === '' ? undefined : `BindsTo= would stop ${names} too; use Wants= instead`;
+    } catch (error) {
+      if (!(error instanceof ServiceError)) throw error;
+      return error.message;
+    }
   }
 
   /** If another member fails meanwhile, the cluster needs this one back. */

@@ -145,6 +145,7 @@ export async function onAgent<T>(
  * - Level 8 adds `maintenance.emergencyRetention: auto` and the option `initial-election-tick-advance`.
  * - Level 9 adds `healing.slowThreshold` and `healing.moveSlowLeader`.
  * - Level 10 adds `snapshots.continuous` and the key history.
+ * - Level 11 adds the boot without an agent, dependent units and the recovery of a lost spec.
  *
  * Agents below level 3 all report version 0.1.0, so their level is inferred from the RPC methods they implement.
  */

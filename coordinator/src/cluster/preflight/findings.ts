@@ -6,6 +6,7 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 export const checks = [
   'agent',
   'agent-config',
+  'dependents',
   'clock',
   'etcd',
   'etcd-version',

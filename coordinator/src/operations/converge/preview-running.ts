@@ -3,6 +3,8 @@
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
+import { askDependents } from '../../cluster/agents/ask-dependents.js';
+import { dependentWarnings } from '../../cluster/agents/plan/dependents.js';
 import { openMaintenance } from '../../cluster/record/open-maintenance.js';
 import { isPublished } from '../../cluster/specs/publish-specs.js';
 import { interruptedChange } from '../../store/audit/audit-log.js';
@@ -126,6 +128,8 @@ export async function previewRunning(
       !(await isPublished(cluster, record, observed.reached)));
   const last = additions?.plan ?? plan;
   const leaving = last.kind === 'live' ? last.leaving : [];
+  const stopsEtcd =
+    upgrade !== undefined || [plan.restarts, plan.removeFirst, plan.removeLast, leaving].flat().length > 0;
   return {
     joining,
     settings:
@@ -138,6 +142,7 @@ export async function previewRunning(
     warnings: [
       ...rehearsed,
       ...warnings,
+      ...(stopsEtcd ? dependentWarnings(await askDependents(observed.reached.links)) : []),
       ...observed.clientNotes,
       ...(observed.revocationNotes ?? []),
       ...(added.length > 0 && leaving.length > 0
@@ -176,6 +181,9 @@ async function previewReaddress(
   const change = readdressChange(context, { reading, resume, timeoutMs: readdressMsMax });
   const observed = await change.observe(scope);
   const plan = change.plan(observed);
-  const warnings = (await change.rehearse!(plan, observed)) ?? [];
+  const warnings = [
+    ...((await change.rehearse!(plan, observed)) ?? []),
+    ...dependentWarnings(await askDependents(observed.reached.links)),
+  ];
   return { joining: [], readdress: { steps: plan.steps, isResumed: false }, warnings };
 }

@@ -10,6 +10,7 @@ import type { Cancellation } from '../../base/cancellation.js';
 import { Failure } from '../../base/failure.js';
 import type { ClusterState, MemberState } from '../../cluster/members/plan/member-states.js';
 import type { Operation } from '../../store/audit/operation.js';
+import type { DependentGate } from './await-dependents.js';
 import { blockers, nextMember } from './plan/next-member.js';
 import { RestartRejected } from './restart-member.js';
 import { type Connect, transferLeadership } from './transfer-leadership.js';
@@ -28,6 +29,8 @@ export interface RollingChange {
   readonly connect: Connect;
   /** Asks the agents which members are slow. If omitted, any healthy voter can become the leader. */
   readonly latencies?: () => Promise<readonly NodeLatency[]>;
+  /** Set if the operation stops etcd. */
+  readonly dependents?: DependentGate;
   readonly clock: Clock;
   readonly cancellation: Pick<Cancellation, 'requested'>;
   /** The name of the operation, such as "defragment". */
@@ -45,8 +48,12 @@ export async function oneMemberAtATime(parts: RollingChange): Promise<void> {
   const { operation, connect, observe, clock, verb, changeMember } = parts;
   let remaining = [...parts.nodes];
   const done: string[] = [];
+  const addResume = (error: unknown): never => {
+    throw withResume(error, parts.resume(remaining));
+  };
   // A restart clears a member's verdict, although its disk or host remains slow.
   const atStart = (await parts.latencies?.()) ?? [];
+  await parts.dependents?.before(remaining).catch(addResume);
   while (remaining.length > 0) {
     if (parts.cancellation.requested) throw interruptedBefore(parts, remaining);
     // The leader goes last.
@@ -64,13 +71,10 @@ export async function oneMemberAtATime(parts: RollingChange): Promise<void> {
         transferLeadership({ from: member, to: transferee, connect, observe, clock, isDone }),
       );
     }
-    await operation
-      .step(`${verb} ${member.node}`, () => changeMember(member, state))
-      .catch((error: unknown) => {
-        throw withResume(error, parts.resume(remaining));
-      });
+    await operation.step(`${verb} ${member.node}`, () => changeMember(member, state)).catch(addResume);
     done.push(member.node);
     remaining = remaining.filter((node) => node !== member.node);
+    await parts.dependents?.after(member.node).catch(addResume);
   }
   // Also check cluster health after the last member has been processed.
   await waitUntilUnblocked(parts, [], true);

@@ -25,6 +25,7 @@ import { isUpgrade } from '../../cluster/specs/plan/pending.js';
 import type { Operation } from '../../store/audit/operation.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { Topology } from '../../store/topology/read.js';
+import { openDependentGate } from './await-dependents.js';
 import { quickHashBytesMax, requireConsistentData } from './compare-keys.js';
 import {
   beginMemberUpdate,
@@ -83,6 +84,7 @@ export async function restartMembers(context: CommandContext, order: RestartMemb
   if (down.length > 0)
     await operation.step(`restart ${repaired.join(', ')}`, () => rollout.restart(down, first!));
 
+  const dependents = await openDependentGate(context, order.reached.links);
   const healthy = nodes.filter((node) => !repaired.includes(node));
   const rest = healthy.filter((node) => node !== canary?.node);
   const restart = async (members: readonly string[], later: readonly string[]) => {
@@ -99,6 +101,7 @@ export async function restartMembers(context: CommandContext, order: RestartMemb
           order.reached.links.map(({ nodeAddress }) => nodeAddress),
         ),
       clock: systemClock,
+      dependents,
       verb: 'restart',
       moreBlockers: () => [],
       resume: (remaining) => resume([...remaining, ...later]),

@@ -14,6 +14,8 @@ export interface Change<Observed, Plan, Result> {
   readonly action: string;
   /** If true, the change interrupts members on purpose, so alerts stay silent while it runs. */
   readonly interruptsMembers: boolean;
+  /** If true, the plan names the units that depend on etcd on the outline's nodes. Defaults to `interruptsMembers`. */
+  readonly affectsDependents?: boolean;
   /**
    * If true, the change waits for automatic maintenance to finish and blocks it until the change ends. Must be false
    * for a repair, which must never wait.

@@ -9,9 +9,11 @@ import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { withChangeAnnounced, withMaintenanceHeld } from '../../cluster/agents/agent-lease.js';
-import { reachAgents } from '../../cluster/agents/ask-agents.js';
+import { reachAgents, withAgents } from '../../cluster/agents/ask-agents.js';
+import { askDependents } from '../../cluster/agents/ask-dependents.js';
+import { dependentWarnings } from '../../cluster/agents/plan/dependents.js';
 import type { Reached } from '../../cluster/link/connect.js';
-import { type Cluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
+import { type Cluster, readCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
 import { refuseOlderState } from '../../cluster/specs/publish-specs.js';
 import { auditFailure } from '../../store/audit/audit.js';
 import { settleInterrupted } from '../../store/audit/audit-log.js';
@@ -75,6 +77,7 @@ class Run<O, P, R> implements Scope {
   private readonly releases: (() => void)[] = [];
   private lock: StateLock | undefined;
   private operation: Operation | undefined;
+  private reached: Reached | undefined;
   private hasActed = false;
 
   constructor(
@@ -93,7 +96,7 @@ class Run<O, P, R> implements Scope {
     const first = await this.plan();
     const { steps, refusal } = first.outline;
     const rehearsal = steps.length === 0 ? undefined : change.rehearse?.(first.plan, first.observed);
-    const warnings = (await rehearsal) ?? [];
+    const warnings = [...((await rehearsal) ?? []), ...(await this.dependentWarnings(first.outline))];
     const stopped = {
       observed: first.observed,
       plan: first.plan,
@@ -154,6 +157,7 @@ class Run<O, P, R> implements Scope {
     for (const link of reached.links) this.defer(() => link.close());
     const record = this.change.urgent === true ? undefined : await readClusterRecord(this.state);
     if (record !== undefined) refuseOlderState(record, reached);
+    this.reached = reached;
     return reached;
   }
 
@@ -175,6 +179,18 @@ class Run<O, P, R> implements Scope {
     const plan = this.change.plan(observed);
     this.options.stage?.approve(plan, observed);
     return { observed, plan, outline: this.change.outline(plan, observed) };
+  }
+
+  private async dependentWarnings({ steps, nodes }: Outline): Promise<string[]> {
+    const { interruptsMembers, affectsDependents = interruptsMembers } = this.change;
+    if (!affectsDependents || steps.length === 0 || this.options.stage !== undefined) return [];
+    const isAffected = ({ name }: NodeAddress) => nodes?.includes(name) ?? true;
+    const ask = ({ links }: Reached) =>
+      askDependents(links.filter(({ nodeAddress }) => isAffected(nodeAddress)));
+    if (this.reached !== undefined) return dependentWarnings(await ask(this.reached));
+    if ((await this.state.names('nodes')).length === 0) return [];
+    const cluster = await readCluster(this.state);
+    return dependentWarnings(await withAgents(cluster, cluster.nodeAddresses.filter(isAffected), ask));
   }
 
   private async planAgain(agreed: Outline): Promise<Planned<O, P>> {

@@ -186,7 +186,7 @@ export interface ServiceManager {
   /**
    * Kills etcd with SIGKILL. The service manager treats this as a crash and restarts etcd 100 ms later with the same
    * WAL, even if the calling process exits in the meantime. Returns once the old etcd process has exited. Does nothing
-   * if etcd is not running.
+   * if etcd is not running. Units that depend on etcd keep running, unless they use `BindsTo=`.
    */
   restart(): Promise<void>;
   /**

@@ -329,9 +329,9 @@ test('a restart kills the process without stopping the unit, so that systemd res
   });
   await services.restart();
   expect(child.signalCode).toBe('SIGKILL');
-  expect(verbs).toEqual(['show', 'reset-failed', 'kill']);
+  expect(verbs).toEqual(['show', 'reset-failed', 'show', 'kill']);
   await services.restart();
-  expect(verbs.slice(3), 'no kill once the process has exited').toEqual(['show']);
+  expect(verbs.slice(4), 'no kill once the process has exited').toEqual(['show']);
 });
 
 test('logTail returns the end of the journal within the size limit', async () => {

@@ -28,9 +28,11 @@ import { type CallProgram, callSystemctl, callTimeoutMs, reloadTimeoutMs, System
 import {
   isRequestedStartPending,
   mayBeBlocked,
+  relatedUnits,
   type ShownProperties,
   stateFromProperties,
   stateProperties,
+  stopRelations,
 } from './systemctl-show.js';
 import { callJournalctl, UnitJournal } from './unit-journal.js';
 import { readUnit, type UnitReading } from './unit-reading.js';
@@ -40,6 +42,10 @@ const pollMs = 100;
 const killGraceMs = 10_000;
 /** How often `observeCached` checks whether the unit has been masked. */
 const maskCheckMs = 4_000;
+/** By default, systemd propagates a stop or restart to the units that have Requires= or PartOf= on this one. */
+const withoutDependents = '--job-mode=ignore-requirements';
+/** The time that the unit's `ExecStop=` commands get before a hung etcd is killed. */
+const stopHooksMsMax = 2_000;
 const runtimeUnitDirectory = '/run/systemd/system';
 
 export interface SystemdOptions {
@@ -209,8 +215,7 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
       return;
     }
     const frozen = 'pid' in before && before.pid !== undefined && (await processStat(before.pid))?.frozen;
-    // By default, systemd would also stop the units that have Requires= or PartOf= on this one.
-    await act('stop', ['stop', '--no-block', '--no-ask-password', '--job-mode=ignore-requirements', name]);
+    await act('stop', ['stop', '--no-block', '--no-ask-password', withoutDependents, name]);
     if (deadlineMs > 0 && frozen !== true && (await goneWithin(deadlineMs))) {
       return;
     }
@@ -225,14 +230,21 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     if (looked.kind === 'gone') return;
     // Reset systemd's start limit counter, so that earlier failures cannot block this deliberate restart.
     await systemctl.call(['reset-failed', '--no-ask-password', name], callTimeoutMs);
-    await kill(() => endsWithin(looked.identity, killGraceMs)).finally(forgetObservation);
+    const gone = () => endsWithin(looked.identity, killGraceMs);
+    const shown = await systemctl.show(stopRelations);
+    if (typeof shown === 'string' || relatedUnits(shown).length === 0)
+      return kill(gone).finally(forgetObservation);
+    // The automatic restart after a kill would restart the dependent units too, but a pending job takes its place.
+    await act('restart', ['restart', '--no-block', '--no-ask-password', withoutDependents, name]);
+    if (await endsWithin(looked.identity, stopHooksMsMax)) return;
+    await kill(gone, '--kill-who=main').finally(forgetObservation);
   }
 
   /** Sends SIGKILL, then calls `gone` to confirm that etcd has exited. */
-  async function kill(gone: () => Promise<boolean>): Promise<void> {
+  async function kill(gone: () => Promise<boolean>, ...options: string[]): Promise<void> {
     // Do not rely on the exit code: `systemctl kill` fails ("not loaded", "no main process") if the unit has just
     // exited.
-    const args = ['kill', '--no-ask-password', '--signal=SIGKILL', name];
+    const args = ['kill', '--no-ask-password', '--signal=SIGKILL', ...options, name];
     const killed = await systemctl.call(args, callTimeoutMs);
     if (await gone()) {
       return;

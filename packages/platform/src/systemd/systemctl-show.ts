@@ -38,6 +38,17 @@ export function parseShow(text: string): ShownProperties {
   return properties;
 }
 
+/** The reverse dependencies along which systemd propagates a stop. Older versions omit those that they do not have. */
+export const stopRelations = ['RequiredBy', 'RequisiteOf', 'BoundBy', 'ConsistsOf', 'PropagatesStopTo'];
+
+/** Newer versions of systemctl quote a name that contains an escape, as in `"db@15\\x2dmain.service"`. */
+export function relatedUnits(shown: ShownProperties | undefined, relations = stopRelations): string[] {
+  return relations
+    .flatMap((relation) => shown?.get(relation)?.split(' ') ?? [])
+    .filter((word) => word !== '')
+    .map((word) => (word.startsWith('"') ? word.slice(1, -1).replaceAll('\\\\', '\\') : word));
+}
+
 /**
  * Derives the service state from the unit's properties. `monotonicMsAtNow` is the CLOCK_MONOTONIC reading taken at
  * `now`, and is used to convert systemd's monotonic timestamps to dates.

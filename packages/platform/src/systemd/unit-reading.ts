@@ -1,5 +1,6 @@
 /** Reads a unit's configuration, source files and dependents from systemd, and makes systemd reload them. */
 import { callSystemctl, reloadTimeoutMs, Systemctl } from './systemctl.js';
+import { relatedUnits, stopRelations } from './systemctl-show.js';
 
 /** A unit's configuration as loaded by systemd, with values in `systemctl show` format. */
 export type UnitReading =
@@ -105,13 +106,11 @@ export interface UnitRelations {
 
 /** Returns undefined if systemd does not respond. */
 export async function unitRelations(unit: string): Promise<UnitRelations | undefined> {
-  const dependencies = ['RequiredBy', 'BoundBy', 'ConsistsOf'];
-  const shown = await new Systemctl(unit, callSystemctl).show(['MainPID', ...dependencies]);
+  const shown = await new Systemctl(unit, callSystemctl).show(['MainPID', ...stopRelations]);
   if (typeof shown === 'string') return undefined;
-  const names = dependencies.flatMap((name) => (shown.get(name) ?? '').split(' '));
   return {
     mainPid: Number(shown.get('MainPID') ?? 0),
-    dependents: [...new Set(names)].filter((name) => name.endsWith('.service')),
+    dependents: [...new Set(relatedUnits(shown))].filter((name) => name.endsWith('.service')),
   };
 }
 

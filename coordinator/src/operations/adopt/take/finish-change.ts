@@ -36,6 +36,7 @@ export function finishAdoptionChange({
   return {
     action: 'adopt finish',
     interruptsMembers: true,
+    affectsDependents: false,
     excludesMaintenance: true,
     duringAdoption: 'allowed',
     async observe(scope) {

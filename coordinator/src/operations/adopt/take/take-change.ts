@@ -7,6 +7,7 @@ import { newRecord } from '../../../cluster/record/cluster-record.js';
 import { nodeAddressOf } from '../../../cluster/record/open-cluster.js';
 import { recordInstalledCertificates } from '../../../cluster/revocation/node-ledger.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
+import { openDependentGate } from '../../rolling/await-dependents.js';
 import { oneMemberAtATime } from '../../rolling/one-member-at-a-time.js';
 import { outageText } from '../../rolling/plan/check-restarts.js';
 import type { Change, Steps } from '../../runner/change.js';
@@ -137,6 +138,7 @@ async function execute(
     await oneMemberAtATime({
       ...{ nodes, operation, cancellation, observe: access.observe, connect: access.connect },
       clock: systemClock,
+      dependents: await openDependentGate(context, links),
       verb: 'take',
       moreBlockers: () => [],
       resume: () => sameCommand(),

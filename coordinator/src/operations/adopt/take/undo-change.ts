@@ -14,6 +14,7 @@ import {
 } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
+import { openDependentGate } from '../../rolling/await-dependents.js';
 import { oneMemberAtATime } from '../../rolling/one-member-at-a-time.js';
 import type { Change, Scope } from '../../runner/change.js';
 import type { ForeignConnection } from '../connect/connection.js';
@@ -87,6 +88,7 @@ export function undoAdoptionChange(
         await oneMemberAtATime({
           ...{ nodes: rolling, operation, cancellation, observe: access.observe, connect: access.connect },
           clock: systemClock,
+          dependents: await openDependentGate(context, links),
           verb: 'undo',
           moreBlockers: () => [],
           resume: () => sameCommand(),

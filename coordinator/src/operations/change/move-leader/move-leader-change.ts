@@ -29,6 +29,7 @@ export function moveLeaderChange(
   return {
     action: 'member move-leader',
     interruptsMembers: true,
+    affectsDependents: false,
     excludesMaintenance: true,
     duringAdoption: 'onceTaken',
     async observe() {

@@ -22,7 +22,9 @@ export function restartChange(
 ): Change<RestartObserved, RestartPlan, void> {
   const { pending, reboot, canary, yes } = request;
   const resume = (nodes: readonly string[]) =>
-    `${coordinator()} restart ${nodes.join(' ')}${pending ? ' --pending' : ''}${reboot ? ' --reboot' : ''}${yes ? ' --yes' : ''}`;
+    nodes.length === 0
+      ? `${coordinator()} status`
+      : `${coordinator()} restart ${nodes.join(' ')}${pending ? ' --pending' : ''}${reboot ? ' --reboot' : ''}${yes ? ' --yes' : ''}`;
   return {
     action: 'restart',
     interruptsMembers: true,

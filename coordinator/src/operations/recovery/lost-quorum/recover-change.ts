@@ -49,6 +49,7 @@ export function recoverChange(
     action: loggedActions.recover,
     // The outage was not planned, and a repair must never wait for maintenance.
     interruptsMembers: false,
+    affectsDependents: true,
     excludesMaintenance: false,
     duringAdoption: 'refused',
     async observe(scope) {

@@ -43,6 +43,7 @@ export function bootstrap(
   const change: Change<Observed, Plan, Result> = {
     action: loggedActions.bootstrap,
     interruptsMembers: true,
+    affectsDependents: request.reset,
     excludesMaintenance: false,
     duringAdoption: 'refused',
     observe: (scope) => context.progress.phase('Inspect the nodes', () => observe(context, request, scope)),

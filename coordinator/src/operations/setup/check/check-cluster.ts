@@ -5,11 +5,13 @@ import { refusals } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { ExitName } from '../../../base/failure.js';
 import { askAgents } from '../../../cluster/agents/ask-agents.js';
+import { askDependents } from '../../../cluster/agents/ask-dependents.js';
 import { adviceOnNode } from '../../../cluster/agents/node-advice.js';
 import { type Reached, reachAll } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { checkAgentConfig } from '../../../cluster/preflight/check-agent-config.js';
 import { checkAuthentication } from '../../../cluster/preflight/check-authentication.js';
+import { dependentFindings } from '../../../cluster/preflight/check-dependents.js';
 import { type Finding, finding } from '../../../cluster/preflight/findings.js';
 import { judge } from '../../../cluster/preflight/judge.js';
 import { keyComparisonFindings } from '../../../cluster/preflight/judge-etcd.js';
@@ -90,6 +92,7 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
         record,
         new Map(decisions.filter(needsEtcdInstall).map((each) => [each.node, describeDecision(each)])),
       ),
+      ...(await askDependents(reached.links)).flatMap(dependentFindings),
       ...waits.flat(),
       ...(await checkAuthentication(
         cluster,

@@ -39,6 +39,7 @@ export function defragChange(
   return {
     action: 'defrag',
     interruptsMembers: true,
+    affectsDependents: false,
     excludesMaintenance: true,
     duringAdoption: 'onceTaken',
     observe: (scope) => observeNodes(context, request, scope),

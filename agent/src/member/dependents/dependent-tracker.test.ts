@@ -1,0 +1,134 @@
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import {
+  type DependentUnit,
+  linuxFiles,
+  type ServiceManager,
+  type ServiceState,
+  silentLogger,
+  systemClock,
+} from '@etcd-agent/platform';
+import { expect, onTestFinished, test } from 'vitest';
+import { configSchema, pathsOf } from '../../host/config.js';
+import type { EventLog } from '../../host/state/events.js';
+import { DependentTracker } from './dependent-tracker.js';
+
+const active = { kind: 'active', pid: 7 } as const;
+
+async function host() {
+  const stateDir = mkdtempSync(join(tmpdir(), 'dependents-'));
+  onTestFinished(() => rmSync(stateDir, { recursive: true, force: true }));
+  const states: Record<string, DependentUnit['state']> = {
+    bound: 'running',
+    requires: 'running',
+    idle: 'stopped',
+  };
+  const started: string[] = [];
+  const failures: string[] = [];
+  let nowMs = 0;
+  const ports = {
+    files: linuxFiles,
+    paths: pathsOf(configSchema.parse({ stateDir })),
+    clock: { ...systemClock, monotonicMs: () => nowMs },
+    log: silentLogger,
+  };
+  const units = {
+    list: async () =>
+      Object.entries(states).map(([name, state]) => ({
+        name,
+        state,
+        isBound: name !== 'requires',
+        isUp: state === 'running',
+        wasUpAtExit: false,
+        activeMs: 5_000,
+      })),
+    async start(name: string) {
+      started.push(name);
+      states[name] = 'changing';
+    },
+  };
+  const events = {
+    async record(kind, _rule, message) {
+      if (kind === 'failed') failures.push(message);
+    },
+  } as EventLog;
+  const services = {
+    async stop(_deadlineMs) {
+      states.bound = 'stopped';
+    },
+  } as ServiceManager;
+  let tracker = await DependentTracker.open(ports, units);
+  return {
+    stateDir,
+    states,
+    started,
+    failures,
+    stop: () => tracker.wrap(services).stop(0),
+    restarts: async () => (await tracker.list()).map(({ restart }) => restart),
+    async restartAgent() {
+      tracker = await DependentTracker.open(ports, units);
+    },
+    tick(service: ServiceState = active, { isServing = true, afterMs = 1_000 } = {}) {
+      nowMs += afterMs;
+      return tracker.follow(service, async () => isServing, events);
+    },
+  };
+}
+
+test('a bound unit starts only once etcd serves, also after an agent restart and a second stop', async () => {
+  const { stop, tick, restartAgent, started, states, restarts, stateDir } = await host();
+  await stop();
+  await restartAgent();
+  await stop();
+  await tick({ kind: 'activating' });
+  await tick(active, { isServing: false });
+  expect(started).toEqual([]);
+  await tick();
+  expect(started).toEqual(['bound']);
+  expect(await restarts()).toEqual(['pending', 'none', 'none']);
+  states.bound = 'running';
+  await tick();
+  expect(await restarts()).toEqual(['none', 'none', 'none']);
+  expect(readdirSync(stateDir)).toEqual([]);
+});
+
+test.each([
+  ['an operator stops it', 'stopped', active, []],
+  ['it fails without etcd', 'failed', active, ['requires']],
+  ['a crash of etcd stops it', 'stopped', { ...active, exitsInARow: 1 }, ['requires']],
+] as const)(
+  'a Requires= unit is started only if etcd is the cause: %s',
+  async (_, state, service, expected) => {
+    const { stop, tick, started, states } = await host();
+    await stop();
+    states.requires = state;
+    await tick(service);
+    expect(started).toEqual(['bound', ...expected]);
+  },
+);
+
+test.each([
+  ['fails', 'failed', 1_000],
+  ['keeps restarting', 'changing', 121_000],
+] as const)('a unit that %s is reported once and not started again', async (_, state, afterMs) => {
+  const { stop, tick, started, states, failures, restarts } = await host();
+  await stop();
+  await tick();
+  states.bound = state;
+  await tick(active, { afterMs });
+  await tick();
+  expect(started).toEqual(['bound']);
+  expect(failures).toEqual(['bound stopped with etcd and did not start again']);
+  expect((await restarts())[0]).toBe('failed');
+  states.bound = 'running';
+  expect((await restarts())[0]).toBe('none');
+});
+
+test('etcd is stopped and its units start again even if the record cannot be written', async () => {
+  const { stop, tick, started, stateDir } = await host();
+  rmSync(stateDir, { recursive: true });
+  await stop();
+  await tick();
+  expect(started).toEqual(['bound']);
+});

@@ -1,0 +1,52 @@
+/** Describes the systemd units that depend on etcd, for plans, `check` and rolling changes. */
+import type { DependentView } from '@etcd-agent/protocol';
+import { shellWord } from '../../../base/advice/shell-word.js';
+
+export interface NodeDependents {
+  readonly node: string;
+  readonly units: readonly DependentView[];
+}
+
+export const useWants =
+  'replace Requires=, BindsTo= or PartOf=etcd.service with Wants=etcd.service, keep After=, and run systemctl daemon-reload';
+
+/** Returns one sentence for the units that the agent's stops reach, and one for the others. */
+export function dependentEffects(units: readonly DependentView[]): string[] {
+  const bound = unitNames(units.filter(({ isBound }) => isBound));
+  const others = unitNames(units.filter(({ isBound }) => !isBound));
+  return [
+    ...(bound === '' ? [] : [`every restart of etcd also restarts ${bound}`]),
+    ...(others === ''
+      ? []
+      : [`a crash of etcd also restarts ${others}, but a restart by the agent does not`]),
+  ];
+}
+
+/** Returns the warnings for a plan that may stop etcd on these nodes. Nodes with the same units share a line. */
+export function dependentWarnings(dependents: readonly NodeDependents[]): string[] {
+  const nodesByEffect = new Map<string, string[]>();
+  for (const { node, units } of dependents) {
+    const running = units.filter(({ state }) => state === 'running' || state === 'changing');
+    for (const effect of dependentEffects(running))
+      nodesByEffect.set(effect, [...(nodesByEffect.get(effect) ?? []), node]);
+  }
+  const lines = [...nodesByEffect].map(([effect, nodes]) => `warning: on ${nodes.join(', ')}, ${effect}`);
+  return lines.length === 0 ? [] : [...lines, `  to avoid that, ${useWants}`];
+}
+
+/** Describes units that are not running again after etcd's restart. */
+export function failedRestart({ node, units }: NodeDependents): { what: string; next: string } {
+  const words = units.map(({ name }) => shellWord(name)).join(' ');
+  return {
+    what: `${unitNames(units)} on ${node} stopped with etcd and did not start again`,
+    next: [
+      `on ${node}: systemctl status ${words}`,
+      `fix the cause, then on ${node}: systemctl restart ${words}`,
+      `or, to do without, on ${node}: systemctl stop ${words}; systemctl reset-failed ${words}`,
+    ].join('\n'),
+  };
+}
+
+export function unitNames(units: readonly DependentView[]): string {
+  return units.map(({ name }) => name).join(', ');
+}

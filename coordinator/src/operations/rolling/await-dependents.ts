@@ -1,0 +1,83 @@
+/**
+ * Keeps a rolling change from stopping an application on every host. The units that depend on etcd must run again on one
+ * host before etcd is stopped on the next.
+ */
+import { type Clock, systemClock } from '@etcd-agent/platform';
+import { type DependentView, dependentStartMsMax } from '@etcd-agent/protocol';
+import type { CommandContext } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
+import { onAgent } from '../../cluster/agents/ask-agents.js';
+import { askDependents, dependentsOn } from '../../cluster/agents/ask-dependents.js';
+import { failedRestart, unitNames } from '../../cluster/agents/plan/dependents.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { openCluster } from '../../cluster/record/open-cluster.js';
+
+/** Slightly longer than the agent's own limit. */
+const waitMsMax = dependentStartMsMax + 15_000;
+const pollMs = 500;
+
+/** Both functions throw Failure if a unit has failed or is still not running at the deadline. */
+export interface DependentGate {
+  /** Checks for units that an earlier stop has left down, unless their node is the only one in `nodes`. */
+  before(nodes: readonly string[]): Promise<void>;
+  after(node: string): Promise<void>;
+}
+
+export async function openDependentGate(
+  { stateDir, progress }: Pick<CommandContext, 'stateDir' | 'progress'>,
+  links: readonly NodeLink[],
+): Promise<DependentGate> {
+  const dependents = await askDependents(links);
+  const unsettled = new Set(
+    dependents.filter(({ units }) => units.some(({ restart }) => restart !== 'none')).map(({ node }) => node),
+  );
+
+  async function wait(node: string, isEarlierStop: boolean): Promise<void> {
+    const units = dependents.find((each) => each.node === node)?.units;
+    if (units === undefined) return;
+    // The change may have rebooted the host or moved its agent, so this reconnects.
+    const cluster = await openCluster(stateDir);
+    const address = cluster.nodeAddresses.find(({ name }) => name === node)!;
+    const query = () => onAgent(cluster, address, dependentsOn);
+    await progress.phase(`Check ${unitNames(units)} on ${node}`, () =>
+      awaitDependents({ node, query, isEarlierStop, clock: systemClock }),
+    );
+    unsettled.delete(node);
+  }
+
+  return {
+    async before(nodes) {
+      for (const node of unsettled) if (nodes.some((other) => other !== node)) await wait(node, true);
+    },
+    after: (node) => wait(node, false),
+  };
+}
+
+interface Wait {
+  readonly node: string;
+  readonly query: () => Promise<readonly DependentView[]>;
+  /** If true, an operator has had the chance to stop a failed unit on purpose. */
+  readonly isEarlierStop: boolean;
+  readonly clock: Clock;
+}
+
+export async function awaitDependents({ node, query, isEarlierStop, clock }: Wait): Promise<void> {
+  const deadlineMs = clock.monotonicMs() + waitMsMax;
+  for (;;) {
+    const isLate = clock.monotonicMs() >= deadlineMs;
+    const units = await query().catch((error: unknown) => {
+      // The agent may be restarting.
+      if (isLate || !(error instanceof Failure)) throw error;
+    });
+    if (units !== undefined) {
+      const pending = units.filter(({ restart }) => restart === 'pending');
+      const failed = units.filter(
+        ({ restart, state }) => restart === 'failed' && !(isEarlierStop && state === 'stopped'),
+      );
+      const down = isLate ? [...failed, ...pending] : failed;
+      if (down.length > 0) throw new Failure({ exit: 'degraded', ...failedRestart({ node, units: down }) });
+      if (pending.length === 0) return;
+    }
+    await clock.sleep(pollMs);
+  }
+}
