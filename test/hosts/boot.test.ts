@@ -1,5 +1,9 @@
 /** Boots packaged hosts whose agent is working, broken or uninstalled. */
+
+import { cpSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { afterAll, afterEach, expect, test } from 'vitest';
+import { hasRelease, releasedPrograms } from '../support/releases.js';
 import { Application } from './lab/application.js';
 import { until } from './lab/commands.js';
 import { fromPackage, type Host } from './lab/host.js';
@@ -8,10 +12,11 @@ import type { Lab } from './lab/lab.js';
 import { addAddress, removeAddress } from './lab/network.js';
 import { enrol, eventsSince, initialise, waitForAgentPort, waitForHealthyCluster } from './lab/operator.js';
 import { runSlow } from './lab/packages.js';
-import { asExpected, expectRefused, property, skipGracePeriod } from './lab/services.js';
+import { asExpected, expectRefused, mainPid, property, skipGracePeriod } from './lab/services.js';
 
 const dataDir = '/var/lib/etcd/default.etcd';
 const stateDir = '/var/lib/etcd-agent';
+const previousRelease = '49b20a35';
 const units = '/etc/systemd/system';
 
 await hostSuite(() => {}, defineTests, { equip: () => fromPackage });
@@ -62,6 +67,31 @@ function defineTests(lab: Lab): void {
     ids = await waitForHealthyCluster(lab);
     await waitForPermits();
   });
+
+  test.skipIf(!hasRelease(previousRelease))(
+    "an upgraded agent migrates the previous release's unit without restarting etcd",
+    async () => {
+      cpSync(dirname((await releasedPrograms(previousRelease)).agent), etcd0.path('/opt/previous'), {
+        recursive: true,
+      });
+      const override = `${units}/etcd-agent.service.d/previous.conf`;
+      etcd0.write(
+        override,
+        '[Service]\nExecStart=\nExecStart=/usr/lib/etcd-agent/bin/node /opt/previous/main.js run\n',
+      );
+      const restartAgent = 'systemctl daemon-reload; systemctl restart etcd-agent';
+      await sh(
+        etcd0,
+        `${restartAgent}; rm ${units}/etcd.service.d/etcd-agent.sh ${stateDir}/boot-permit; systemctl restart etcd`,
+      );
+      const pid = await mainPid(etcd0, 'etcd');
+      await sh(etcd0, `rm ${override}; ${restartAgent}`);
+      await waitForPermits();
+      expect(await property(etcd0, 'etcd', 'ExecStartPre')).toContain('etcd-agent.sh');
+      await expectIntact();
+      expect(await mainPid(etcd0, 'etcd')).toBe(pid);
+    },
+  );
 
   test('after a normal boot, units with After= or BindsTo= start once etcd is serving', async () => {
     const dependencies = { 'after.service': '', 'bound.service': 'BindsTo=etcd.service\n' };

@@ -58,9 +58,7 @@ function defineTests(lab: Lab): void {
   afterEach(async ({ task }) => {
     if (task.result?.state !== 'fail') return;
     for (const host of lab.hosts.filter(({ isRunning }) => isRunning))
-      process.stderr.write(
-        `${await host.must('journalctl', '-n', '40', '-t', 'systemd', '-t', 'sh', '-t', 'etcd-agent')}\n`,
-      );
+      process.stderr.write(`${await host.must('journalctl', '-n', '40', '-t', 'systemd', '-t', 'sh')}\n`);
   });
 
   test('check and plans name the direct and indirect dependents, and suggest Wants=', async () => {
@@ -95,10 +93,9 @@ function defineTests(lab: Lab): void {
       },
       { result: 'warn', next, message: expect.stringContaining('db.service, lab-requires.service') },
     ]);
+    // Without a terminal, each command prints its plan and exits at the prompt.
     for (const command of [['restart'], ['member', 'replace', 'etcd0'], ['quota', 'set', '3GiB']])
-      expect((await coordinator(0, ...command, '--dry-run')).stderr).toMatch(
-        /lab-bound.*db\.service.*Wants=/s,
-      );
+      expect((await coordinator(2, ...command)).stderr).toMatch(/lab-bound.*db\.service.*Wants=/s);
   });
 
   test('automatic defragmentation stops no dependent unit, and Patroni does not fail over', async () => {
@@ -127,8 +124,12 @@ function defineTests(lab: Lab): void {
 
   test('the restart of a hung etcd does not restart Patroni', async () => {
     const pid = await mainPid(etcd0, 'etcd');
-    await etcd0.must('sh', '-c', `kill -STOP ${pid}`);
+    // systemd resumes a suspended process when it stops it, but a hung etcd does not react to the signal.
+    const dropIn = '/etc/systemd/system/etcd.service.d/hung.conf';
+    etcd0.write(dropIn, '[Service]\nKillSignal=SIGWINCH\nTimeoutStopSec=1h\n');
+    await etcd0.must('sh', '-ec', `systemctl daemon-reload; kill -STOP ${pid}`);
     await waitForNewPid(etcd0, 'etcd', pid, 120_000);
+    await etcd0.must('sh', '-ec', `rm ${dropIn}; systemctl daemon-reload`);
     await waitForHealthyCluster(lab);
     expect(await primary()).toEqual(firstPrimary);
   });
