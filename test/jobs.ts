@@ -62,6 +62,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/hosts/scenarios.test.ts': 740,
   'test/hosts/ssh-install.test.ts': 160,
   'test/hosts/systemd.test.ts': 250,
+  'test/hosts/temporary-etcd.test.ts': 200,
   'test/hosts/traces.test.ts': 20,
   'test/hosts/tutorial.test.ts': 250,
   'test/hosts/upgrade.test.ts': 180,

@@ -78,14 +78,13 @@ export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
       : undefined;
   const manager = await openServices(kind, config, managed.files, log);
   const services = dependents?.wrap(manager) ?? manager;
-  const places = { config, paths, services, files: managed.files };
+  const places = { config, paths, services, accounts: linuxAccounts, files: managed.files };
   return {
     ...linuxSystemPorts(),
     ...places,
     dependents,
     installedEtcd: installedEtcd(places),
     clock: systemClock,
-    accounts: linuxAccounts,
     store,
     heal: new HealStore(linuxFiles, paths),
     log,

@@ -193,14 +193,16 @@ function defineTests(lab: Lab): void {
       const fill = `for key; do yes | head -c 1048576 | ${put} $key || exit; done`;
       await etcd0.must('env', '-C', '/etc/etcd', 'sh', '-c', fill, 'sh', ...big);
       await etcd1.must('mv', tool, `${tool}.real`);
-      const wait = `while [ "$1" = defrag ] && [ -e ${hold} ]; do touch ${hold}.seen; sleep 0.1; done`;
+      const wait = `while [ "$1" = defrag ] && [ -e ${hold} ]; do touch "\${2#--data-dir=}/held"; sleep 0.1; done`;
       etcd1.write(tool, `#!/bin/sh\n${wait}\nexec ${tool}.real "$@"\n`);
       await etcd1.must('sh', '-c', `chmod 755 ${tool} && touch ${hold} && sync`);
 
       const interrupted = lab.coordinator(['defrag', etcd1.name]);
+      const held = `${dataDir}/member/defrag.tmp/held`;
       await until('the tool runs', partMsMax, async () =>
-        (await etcd1.run('test', '-e', `${hold}.seen`)).code === 0 ? { value: undefined } : { notYet: 'no' },
+        (await etcd1.run('test', '-e', held)).code === 0 ? { value: undefined } : { notYet: 'no' },
       );
+      expect(await etcd1.must('stat', '-c', '%U', held)).toBe('etcd');
       await etcd1.run('systemctl', 'start', 'etcd');
       expect(await property(etcd1, 'etcd', 'MainPID')).toBe('0');
       await reboot([etcd1]);

@@ -37,7 +37,7 @@ export async function findBinary(
 ): Promise<string | undefined> {
   const others = host.config.etcdBinary === 'auto' ? [await previousBinary(host, etcd)] : [];
   for (const path of [...others, await etcdProgram(host)])
-    if (path !== undefined && (await versionAt(path)) === version) return path;
+    if (path !== undefined && (await versionAt(host, path)) === version) return path;
   return undefined;
 }
 
@@ -68,7 +68,7 @@ export async function prepareBinary(host: AgentHost, etcd: Previous, version: st
       await chmod(join(copy, name), 0o755);
     }
     await chownAndSyncTree(copy);
-    await installUnpacked({ files, log, etcds, sha256, whenFree: undefined }, copy);
+    await installUnpacked({ host, files, log, etcds, sha256, whenFree: undefined }, copy);
   }
   await selectEtcd(host, sha256);
 }

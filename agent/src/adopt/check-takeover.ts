@@ -117,7 +117,7 @@ async function isShellParent(parent: number, pid: number): Promise<boolean> {
 
 async function binaryProblems(host: AgentHost, { running }: FoundEtcd, version: string): Promise<Problem[]> {
   const path = await previousBinary(host, running);
-  const onDisk = path === undefined ? undefined : await versionAt(path);
+  const onDisk = path === undefined ? undefined : await versionAt(host, path);
   if (onDisk === undefined || onDisk === version) return [];
   const why = `${path} is etcd ${onDisk}, but ${version} is running, so a restart would change the version`;
   return [{ why, fix: 'finish the upgrade by restarting the members one at a time' }];

@@ -102,6 +102,7 @@ export interface DatabaseFile {
    * database with the copy.
    */
   defragment(
+    host: AgentHost,
     tool: string,
     dataDir: string,
     limits: { readonly timeoutMs: number; readonly signal: AbortSignal },

@@ -110,6 +110,9 @@ export { renderBaseUnit, renderDropIn, unitFileHead } from './systemd/unit-file.
 export { recentUnitLines, unitLog } from './systemd/unit-journal.js';
 export type { UnitReading } from './systemd/unit-reading.js';
 export { reloadSystemd, type UnitSources, unitRelations, unitSources } from './systemd/unit-reading.js';
+export { runTemporary } from './temporary/run-temporary.js';
+export type { Launcher, Priority, SharedPaths } from './temporary/temporary-program.js';
+export { removeAbandonedUnits } from './temporary/temporary-unit.js';
 export { opensslRejection, requestRejection, type TlsIdentity, type TlsRole } from './tls/handshake.js';
 export { presentChains } from './tls/present-chains.js';
 export { handshakeError, probeAnonymous, probeTls } from './tls/probe-tls.js';

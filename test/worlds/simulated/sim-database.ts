@@ -33,7 +33,7 @@ export function simDatabase({ disk, process, clock, defragmentMs, onStep }: Part
     },
     isStaged: (dataDir) => withData(dataDir, (data) => staged.has(data)),
     unstage: (dataDir) => withData(dataDir, (data) => void staged.delete(data)).catch(() => {}),
-    async defragment(_tool, dataDir, { timeoutMs, signal }) {
+    async defragment(_host, _tool, dataDir, { timeoutMs, signal }) {
       const original = await withData(dataDir, (data) => data);
       onStep('copyBegins');
       const ms = defragmentMs();

@@ -1,6 +1,6 @@
 /** Answers requests for the key history, and connects the log archive to the snapshot schedule. */
 import { replayObjection } from '@etcd-agent/etcd';
-import { describeResult } from '@etcd-agent/platform';
+import { describeResult, type Priority } from '@etcd-agent/platform';
 import {
   type AgentMethods,
   Fault,
@@ -17,6 +17,7 @@ import * as z from 'zod';
 import type { Healer } from '../../heal/healer.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { partialPath } from '../../host/file-upload.js';
+import { launcherOf } from '../../host/launcher.js';
 import { runInWorker } from '../../host/worker-process.js';
 import { findRestoreProgram } from '../../member/binary/restore-program.js';
 import type { LogArchive } from '../snapshots/schedule.js';
@@ -140,7 +141,9 @@ export class KeyHistory implements LogArchive {
     if (recent.historyAfter === null || request.since === null || bases.length === 0) return recent;
     // A compaction may have passed the end of the archive since the first flush.
     await this.archiver.flush();
-    return this.withReplay((options) => this.run('changes', { ...job, archive: { options, bases } }, signal));
+    return this.withReplay('normal', (options) =>
+      this.run('changes', { ...job, archive: { options, bases } }, signal),
+    );
   }
 
   /** The result is deleted when `signal` is aborted. */
@@ -148,7 +151,7 @@ export class KeyHistory implements LogArchive {
     { sha256, uploaded, target }: Params<AgentMethods, 'history.replay'>,
     signal: AbortSignal,
   ): Promise<ResultOf<AgentMethods, 'history.replay'>> {
-    return this.withReplay(async (options, store) => {
+    return this.withReplay('normal', async (options, store) => {
       if (target === 'end') await this.archiver.flush();
       const stored = await store.find(sha256);
       const position = uploaded ?? (await listBases(store)).find((base) => base.sha256 === sha256);
@@ -180,22 +183,33 @@ export class KeyHistory implements LogArchive {
     const ranges = (await this.ranges(signal)).filter((range) => range.history === history);
     const { name, sha256, from, until } = ranges.at(-2) ?? ranges.at(-1)!;
     const target = { revision: Math.min(until.revision, from.revision + testedRevisions), index: 0 };
-    await this.withReplay(async (options, store) => {
+    await this.withReplay('low', async (options, store) => {
       const base = (await listBases(store)).find((each) => each.sha256 === sha256)!;
       await this.run('replay', { options, base, log: { logDir: store.logDir }, target }, signal);
     });
     return `a test replay of ${name} reached revision ${target.revision}`;
   }
 
-  private withReplay<T>(act: (options: ReplayOptions, store: SnapshotStore) => Promise<T>): Promise<T> {
+  private withReplay<T>(
+    priority: Priority,
+    act: (options: ReplayOptions, store: SnapshotStore) => Promise<T>,
+  ): Promise<T> {
     return this.snapshots.withTestDirectory('replaying the log', async (store) => {
       const [program, { etcd }] = await Promise.all([findRestoreProgram(this.host), this.spec()]);
       const objection = replayObjection(program.etcd.version);
       if (objection !== undefined) throw new Fault('refused', objection);
       const reserveBytes = etcdReserveBytes({ dbSizeBytes: this.timeline.position?.status.dbSizeBytes ?? 0 });
       const { heartbeatInterval, electionTimeout } = etcd;
+      const launcher = await launcherOf(this.host, priority);
       return act(
-        { program, directory: store.testRestoreDir, heartbeatInterval, electionTimeout, reserveBytes },
+        {
+          launcher,
+          program,
+          directory: store.testRestoreDir,
+          heartbeatInterval,
+          electionTimeout,
+          reserveBytes,
+        },
         store,
       );
     });

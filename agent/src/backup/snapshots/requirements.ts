@@ -8,7 +8,7 @@ import type { AgentHost } from '../../host/agent-host.js';
 import { explainInaccessible } from '../../host/inaccessible-path.js';
 import { findRestoreProgram } from '../../member/binary/restore-program.js';
 
-type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'files'>;
+type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'accounts' | 'files'>;
 
 /**
  * Checks that this host can store a snapshot in `directory` and restore from that snapshot. If it cannot, throws a

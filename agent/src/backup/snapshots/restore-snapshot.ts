@@ -2,22 +2,27 @@
  * Restores a snapshot to a data directory with etcdutl or etcdctl. The directory is built under a temporary name,
  * synced and then renamed, so the destination never contains a partial restore.
  */
+import { join } from 'node:path';
 import { featuresOf, type InitialMember, renderInitialCluster } from '@etcd-agent/etcd';
 import {
   chownAndSyncTree,
   describeResult,
   type Files,
+  type Launcher,
   type Owner,
   type ProgramResult,
-  runProgram,
+  runTemporary,
+  type SharedPaths,
 } from '@etcd-agent/platform';
 import { Fault, sizeText } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
+import { launcherOf } from '../../host/launcher.js';
 import {
   findRestoreProgram,
   type RestoreProgram,
   restoreEnvironment,
 } from '../../member/binary/restore-program.js';
+import { isCausedByData } from './plan/exit-cause.js';
 
 /**
  * Minimum expected disk throughput, in bytes per millisecond. The restore timeout is `restoreMsMin` plus the time
@@ -28,6 +33,8 @@ const restoreMsMin = 60_000;
 /** Disk space needed in addition to the database: one preallocated WAL segment, plus headroom for other programs. */
 const walBytes = 64 * 1024 ** 2;
 const spareBytes = 64 * 1024 ** 2;
+/** Older tools refuse an existing directory, so they write to this subdirectory of the one that they are given. */
+const outputName = 'output';
 
 export interface RestoreRequest {
   /** Snapshot path. The file must include etcd's checksum unless `checksum` is `none`. */
@@ -49,19 +56,20 @@ export interface RestoreRequest {
   readonly bumpRevision: number;
 }
 
-type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'files'>;
+type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'accounts' | 'files'>;
 
 /**
  * Restores a snapshot file into a new data directory. Throws a Fault, without creating the directory, if the restore
  * fails or there is not enough disk space.
  */
 export async function restoreSnapshot(host: Where, order: RestoreRequest): Promise<void> {
-  await restoreWith(host.files, await findRestoreProgram(host), order);
+  await restoreWith(host.files, await launcherOf(host), await findRestoreProgram(host), order);
 }
 
-/** Like `restoreSnapshot`, for a worker process. */
+/** Like `restoreSnapshot`, with a given launcher and restore tool. */
 export async function restoreWith(
   files: Files,
+  launcher: Launcher,
   program: RestoreProgram,
   order: RestoreRequest,
 ): Promise<void> {
@@ -77,11 +85,18 @@ export async function restoreWith(
   await files.removeTree(part);
   const bytes = await assertFreeSpace(files, order);
   try {
-    const result = await runProgram(program.path, argumentsOf(order, part), {
+    await files.makeDirectory(part, { mode: 0o700 });
+    const result = await runTemporary(launcher, {
+      binary: program.path,
+      directory: part,
+      input: order.file,
+      args: (visible) => argumentsOf(order, visible),
+      environment: restoreEnvironment,
       timeoutMs: restoreMsMin + bytes / bytesPerMsMin,
-      env: restoreEnvironment,
     });
     if (result.kind !== 'exited' || result.code !== 0) throw restoreFault(order, program.path, result);
+    await files.move(join(part, outputName, 'member'), join(part, 'member'));
+    await files.removeTree(join(part, outputName));
     await chownAndSyncTree(part, order.owner);
     await files.move(part, order.dataDir);
   } catch (error) {
@@ -95,7 +110,7 @@ export async function restoreWith(
  * it. A `failed` Fault indicates a local problem, such as a full or slow disk.
  */
 function restoreFault({ file }: RestoreRequest, program: string, result: ProgramResult): Fault {
-  const ofFile = result.kind === 'exited' && !/no space left|input\/output error/i.test(result.stderr);
+  const ofFile = isCausedByData(result);
   return new Fault(
     ofFile ? 'refused' : 'failed',
     `${file} cannot be restored: ${describeResult(program, result)}`,
@@ -115,12 +130,12 @@ async function assertFreeSpace(files: Files, { file, dataDir }: RestoreRequest):
   );
 }
 
-function argumentsOf(order: RestoreRequest, into: string): string[] {
+function argumentsOf(order: RestoreRequest, { directory, input }: SharedPaths): string[] {
   return [
     'snapshot',
     'restore',
-    order.file,
-    `--data-dir=${into}`,
+    input,
+    `--data-dir=${join(directory, outputName)}`,
     `--name=${order.name}`,
     `--initial-cluster=${renderInitialCluster(order.initialCluster)}`,
     `--initial-cluster-token=${order.token}`,

@@ -6,6 +6,7 @@
  */
 
 import { EtcdError, ownKeyPrefix } from '@etcd-agent/etcd';
+import type { Priority } from '@etcd-agent/platform';
 import type { MemberSpec, SnapshotPolicy, SnapshotScheduleView, StoredSnapshot } from '@etcd-agent/protocol';
 import { Fault, snapshotsToPrune } from '@etcd-agent/protocol';
 import type { Assessment } from '../../heal/assessment.js';
@@ -21,6 +22,7 @@ import {
   planRequestedSnapshot,
   planSnapshot,
   type SnapshotDecision,
+  supersededSnapshots,
 } from './plan/plan-snapshot.js';
 import type { SnapshotHistory } from './snapshot-history.js';
 import type { Snapshots } from './snapshots.js';
@@ -53,6 +55,7 @@ export class SnapshotSchedule {
   private failedMs = 0;
   /** The number of consecutive snapshots that were taken early because of a gap in the log. */
   private bases = 0;
+  private supersededBytes = 0;
   private isArchiveDue = false;
   private activity = 'this agent has just started';
   private reportedWait = '';
@@ -107,7 +110,7 @@ export class SnapshotSchedule {
           throw new Fault('refused', 'this agent has no snapshot schedule');
         const { kind, why } = await this.decide(policy, seen, planRequestedSnapshot);
         if (kind === 'wait') throw new Fault('refused', why, 'coordinator status');
-        await this.take(seen.spec, policy, why);
+        await this.take(seen.spec, policy, why, 'normal');
         if (this.last?.ok === false) throw new Fault('failed', this.last.text, 'coordinator snapshot list');
       }),
     );
@@ -156,7 +159,7 @@ export class SnapshotSchedule {
           const again = await this.healer.assess();
           if (again === undefined) return;
           const decided = await this.decide(policy, again);
-          if (decided.kind === 'take') await this.take(again.spec, policy, decided.why);
+          if (decided.kind === 'take') await this.take(again.spec, policy, decided.why, 'low');
         }),
       );
       if (locked.kind === 'busy') this.activity = `${locked.owner} is taking a snapshot`;
@@ -205,6 +208,7 @@ export class SnapshotSchedule {
       },
       peers,
       freeBytes: await this.snapshots.freeBytes(),
+      supersededBytes: this.supersededBytes,
       dbSizeBytes: own.kind === 'answers' ? own.dbSizeBytes : 0,
       watchedMs: this.host.clock.monotonicMs() - this.startedMs,
       historyAgeMs: this.history.ageMs(),
@@ -215,7 +219,12 @@ export class SnapshotSchedule {
     });
   }
 
-  private async take(spec: MemberSpec, policy: SnapshotPolicy, why: string): Promise<void> {
+  private async take(
+    spec: MemberSpec,
+    policy: SnapshotPolicy,
+    why: string,
+    priority: Priority,
+  ): Promise<void> {
     const { clock } = this.host;
     const at = () => clock.now().toISOString();
     this.activity = `taking a snapshot: ${why}`;
@@ -223,7 +232,7 @@ export class SnapshotSchedule {
     try {
       await this.syncHistory(spec);
       const appliedIndex = await this.archive.beforeSnapshot(spec);
-      const taken = await this.snapshots.takeScheduled(spec);
+      const taken = await this.snapshots.takeScheduled(spec, priority);
       // The operator may still need the earlier snapshots, for example after restoring the wrong one.
       const mayPrune = this.ageMs() !== null || this.history.ageMs() > policy.everyMs;
       this.bases =
@@ -267,7 +276,9 @@ export class SnapshotSchedule {
   }
 
   private async refreshNewest(): Promise<void> {
-    this.newestVerified = (await this.ownSnapshots()).findLast(
+    const stored = await this.ownSnapshots();
+    this.supersededBytes = supersededSnapshots(stored).reduce((sum, { bytes }) => sum + bytes, 0);
+    this.newestVerified = stored.findLast(
       ({ verified, at }) => verified !== null && !this.history.isDiscarded(at),
     );
   }

@@ -12,12 +12,13 @@ import { isWalSegment, WalTailReader } from '@etcd-agent/etcd';
 import type { Files } from '@etcd-agent/platform';
 import { Fault, type StoredSnapshot, sizeText } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
+import { launcherOf } from '../../host/launcher.js';
 import { etcdFacts } from '../../member/binary/etcd-program.js';
 import { walParentName } from '../../member/data/wal-links.js';
 import type { SnapshotStore } from './snapshot-store.js';
 import { startServingEtcd } from './start-serving-etcd.js';
 import { streamSnapshot } from './stream-snapshot.js';
-import { createCredentials } from './temporary-etcd.js';
+import { createCredentials, temporaryDataDir } from './temporary-etcd.js';
 import { quotaBytes, removeTestRestores } from './test-restore.js';
 
 const chunkBytes = 1024 * 1024;
@@ -43,11 +44,17 @@ export async function snapshotQuarantine(
   const part = join(store.uploadDir, 'aside.part');
   try {
     await files.makeDirectory(directory, { mode: 0o700 });
-    const dataDir = join(directory, 'data');
+    const dataDir = temporaryDataDir(directory);
     await copyMember(aside, dataDir);
     await commitAll(files, join(dataDir, 'member', 'wal'));
     const credentials = await createCredentials(files, clock, directory);
-    const place = { etcd: program.path, name: 'aside', directory, dataDir, quotaBytes };
+    const place = {
+      launcher: await launcherOf(host),
+      etcd: program.path,
+      name: 'aside',
+      directory,
+      quotaBytes,
+    };
     const etcd = await startServingEtcd(host, { ...place, extraFlags: ['--force-new-cluster'] }, credentials);
     try {
       await streamSnapshot({ endpoint: etcd.endpoint, ...credentials }, part);

@@ -1,4 +1,6 @@
 /** Handles snapshot requests on this host, one long-running task at a time. */
+
+import type { Priority } from '@etcd-agent/platform';
 import {
   type BinaryPiece,
   Fault,
@@ -144,9 +146,9 @@ export class Snapshots {
   }
 
   /** Takes and verifies a scheduled snapshot; see `takeScheduledSnapshot`. */
-  async takeScheduled(spec: MemberSpec): Promise<StoredSnapshot> {
+  async takeScheduled(spec: MemberSpec, priority: Priority): Promise<StoredSnapshot> {
     const store = await this.store();
-    return this.task.run('taking a snapshot', () => takeScheduledSnapshot(this.host, store, spec));
+    return this.task.run('taking a snapshot', () => takeScheduledSnapshot(this.host, store, spec, priority));
   }
 
   /** Runs a task that uses the directory of the test restores, and then removes its files and processes. */

@@ -19,7 +19,7 @@ const startsMax = 3;
 
 /**
  * Starts a temporary etcd and waits for it to serve reads. If etcd fails to become ready, this function kills it and
- * throws a Fault.
+ * throws a Fault, whose kind is `refused` only if etcd rejected the data.
  */
 export async function startServingEtcd(
   host: Pick<AgentHost, 'clock'>,
@@ -38,6 +38,7 @@ export async function startServingEtcd(
     if (end === undefined) return etcd;
     await etcd.kill();
     if (starts < startsMax && /address already in use/.test(end)) continue;
+    if (!etcd.hasRejectedData()) throw new Fault('failed', `the temporary etcd did not start: ${end}`);
     throw new Fault('refused', `${place.etcd} failed to start with this data: ${end}`);
   }
 }

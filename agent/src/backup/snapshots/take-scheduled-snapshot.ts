@@ -1,24 +1,27 @@
 /**
- * Takes a snapshot of the local member and verifies it with a test restore. If the test fails, the snapshot is removed
- * and the failure is reported.
+ * Takes a snapshot of the local member and verifies it with a test restore. A snapshot that etcd rejects is removed.
+ * If the test is killed or cannot finish, the snapshot is kept as unverified until the next one replaces it.
  */
 import { join } from 'node:path';
 import { BoltError, readBackend } from '@etcd-agent/etcd';
+import type { Priority } from '@etcd-agent/platform';
 import { Fault, type MemberSpec, type StoredSnapshot } from '@etcd-agent/protocol';
 import { clientCredentials } from '../../certificates/client-certificate.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { collectGarbage } from '../../host/collect-garbage.js';
 import { ownEndpoint } from '../../member/own-endpoint.js';
+import { supersededSnapshots } from './plan/plan-snapshot.js';
 import { assertRestorable } from './requirements.js';
 import type { SnapshotStore } from './snapshot-store.js';
 import { streamSnapshot } from './stream-snapshot.js';
 import { testRestore } from './test-restore.js';
 
-/** Takes, stores and verifies a snapshot. On failure, deletes the snapshot and throws a Fault, FileError or EtcdError. */
+/** Takes, stores and verifies a snapshot. On failure, throws a Fault, FileError or EtcdError. */
 export async function takeScheduledSnapshot(
   host: AgentHost,
   store: SnapshotStore,
   spec: MemberSpec,
+  priority: Priority,
 ): Promise<StoredSnapshot> {
   const { files, clock } = host;
   await assertRestorable(host, store.directory);
@@ -30,21 +33,42 @@ export async function takeScheduledSnapshot(
     const revision = await revisionOf(host, part);
     const time = at.replace(/[-:]|\.\d+/g, '');
     const name = `${spec.cluster.name}-${time}-rev${revision}.snapshot.db`;
+    const superseded = supersededSnapshots(await store.list()).filter((each) => each.name !== name);
     const kept = await store.add(part, { name, at, origin: 'scheduled' });
-    try {
-      if (kept.seal !== 'right')
-        throw new Fault('failed', `the snapshot received from etcd (${kept.bytes} bytes) has no checksum`);
-      const trial = { file: store.pathOf(kept), checksum: kept.seal, directory: store.testRestoreDir };
-      const content = await testRestore(host, trial);
-      return await store.markVerified(kept, content, clock.now().toISOString());
-    } catch (error) {
+    if (kept.seal !== 'right') {
       await store.remove(kept);
-      throw error;
+      throw new Fault('failed', `the snapshot received from etcd (${kept.bytes} bytes) has no checksum`);
     }
+    for (const snapshot of superseded) await store.remove(snapshot);
+    return await verify(host, store, kept, priority);
   } finally {
     await files.remove(part).catch(() => {});
     // The upload worker may start next, and needs the memory.
     collectGarbage();
+  }
+}
+
+async function verify(
+  host: AgentHost,
+  store: SnapshotStore,
+  snapshot: StoredSnapshot,
+  priority: Priority,
+): Promise<StoredSnapshot> {
+  try {
+    const content = await testRestore(host, {
+      file: store.pathOf(snapshot),
+      checksum: snapshot.seal,
+      directory: store.testRestoreDir,
+      priority,
+    });
+    return await store.markVerified(snapshot, content, host.clock.now().toISOString());
+  } catch (error) {
+    if (error instanceof Fault && error.kind === 'refused') {
+      await store.remove(snapshot);
+      throw error;
+    }
+    const message = `${snapshot.name} is kept as unverified, because its test restore did not finish: ${(error as Error).message}`;
+    throw new Fault('failed', message, undefined, { cause: error });
   }
 }
 

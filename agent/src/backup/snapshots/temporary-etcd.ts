@@ -4,8 +4,6 @@
  * agent's memory and the temporary directory.
  */
 
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { join } from 'node:path';
 import {
   createAuthority,
@@ -15,8 +13,18 @@ import {
   type KeyRequest,
   readRequest,
 } from '@etcd-agent/pki';
-import { type Clock, type Files, freeLoopbackPorts, type WriteOptions } from '@etcd-agent/platform';
+import {
+  type Clock,
+  describeResult,
+  type Files,
+  freeLoopbackPorts,
+  type Launcher,
+  type ProgramResult,
+  runTemporary,
+  type WriteOptions,
+} from '@etcd-agent/platform';
 import { etcdEnvironment } from '../../member/binary/etcd-program.js';
+import { isCausedByData } from './plan/exit-cause.js';
 
 const key = { algo: 'ecdsa', size: 256 } as const;
 /**
@@ -71,10 +79,11 @@ export async function createCredentials(
 }
 
 export interface TemporaryEtcdOptions {
+  readonly launcher: Launcher;
   readonly etcd: string;
   readonly name: string;
+  /** Contains the credentials, and the data in `temporaryDataDir`. */
   readonly directory: string;
-  readonly dataDir: string;
   readonly quotaBytes: number;
   readonly extraFlags?: readonly string[];
 }
@@ -84,44 +93,62 @@ export interface TemporaryEtcd {
   readonly peerURL: string;
   /** Returns the exit status and last log lines, or undefined while etcd is running. */
   readonly exitReason: () => string | undefined;
+  /** Whether etcd exited because of its data, as opposed to being killed or never being started. */
+  readonly hasRejectedData: () => boolean;
+  /** Waits until etcd has exited. Rejects if the files that it left are unsafe to use. */
   kill(): Promise<void>;
 }
 
-/** Maximum number of characters to keep from the end of etcd's output. */
-const wordsCharsMax = 4_000;
+/** A last resort: every caller has shorter deadlines of its own. */
+const lifetimeMsMax = 24 * 60 * 60_000;
+/** Maximum number of characters to report from the end of etcd's output. */
+const outputCharsMax = 4_000;
 
-/** Spawns etcd without waiting for it to become ready. */
+export function temporaryDataDir(directory: string): string {
+  return join(directory, 'data');
+}
+
+/** Launches etcd without waiting for it to become ready. */
 export async function startTemporaryEtcd(options: TemporaryEtcdOptions): Promise<TemporaryEtcd> {
   const [client, peer] = (await freeLoopbackPorts(2)) as [number, number];
   const endpoint = `https://127.0.0.1:${client}`;
   const peerURL = `https://127.0.0.1:${peer}`;
-  const child = spawn(options.etcd, argumentsOf(options, endpoint, peerURL), {
-    // Do not let etcd inherit the agent's environment, because etcd treats every ETCD_* variable as configuration.
-    env: { ...etcdEnvironment },
-    cwd: options.directory,
-    stdio: ['ignore', 'pipe', 'pipe'],
-    detached: true,
+  const stopping = new AbortController();
+  const run = runTemporary(options.launcher, {
+    binary: options.etcd,
+    directory: options.directory,
+    args: ({ directory }) => argumentsOf({ ...options, directory }, endpoint, peerURL),
+    environment: etcdEnvironment,
+    timeoutMs: lifetimeMsMax,
+    signal: stopping.signal,
   });
-  let words = '';
-  for (const stream of [child.stdout, child.stderr])
-    stream.setEncoding('utf8').on('data', (text: string) => {
-      words = (words + text).slice(-wordsCharsMax);
-    });
-  let end: string | undefined;
-  child.once('error', (error) => {
-    end = error.message;
-  });
-  child.once('close', (code, signal) => {
-    end ??= `${signal ?? `exit ${code}`}: ${words.trim().split('\n').slice(-2).join(' / ')}`;
-  });
-  return { endpoint, peerURL, exitReason: () => end, kill: () => kill(child) };
+  let exitReason: string | undefined;
+  let hasRejectedData = false;
+  run.then(
+    (result) => {
+      exitReason = describeExit(result);
+      hasRejectedData = isCausedByData(result);
+    },
+    (error: Error) => {
+      exitReason = error.message;
+    },
+  );
+  return {
+    endpoint,
+    peerURL,
+    exitReason: () => exitReason,
+    hasRejectedData: () => hasRejectedData,
+    async kill() {
+      stopping.abort();
+      await run;
+    },
+  };
 }
 
-async function kill(child: ChildProcess): Promise<void> {
-  if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
-  const closed = once(child, 'close');
-  child.kill('SIGKILL');
-  await closed;
+function describeExit(result: ProgramResult): string {
+  if (result.kind !== 'exited') return describeResult('etcd', { ...result, stdout: '', stderr: '' });
+  const lines = (result.stderr || result.stdout).slice(-outputCharsMax).trim().split('\n');
+  return `exit ${result.code}: ${lines.slice(-2).join(' / ')}`;
 }
 
 /** Builds the etcd command line, using only flags that all versions since 3.3 support. */
@@ -135,7 +162,7 @@ function argumentsOf(options: TemporaryEtcdOptions, client: string, peer: string
   ];
   return [
     `--name=${options.name}`,
-    `--data-dir=${options.dataDir}`,
+    `--data-dir=${temporaryDataDir(options.directory)}`,
     `--listen-client-urls=${client}`,
     `--advertise-client-urls=${client}`,
     `--listen-peer-urls=${peer}`,

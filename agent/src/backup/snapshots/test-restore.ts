@@ -2,15 +2,26 @@
  * Verifies a snapshot by restoring it to a temporary directory, starting a real etcd on it, and reading the data. A
  * valid checksum alone proves only that the file is unchanged, not that it can be restored.
  */
-import { join } from 'node:path';
 import { connectEtcd, connectSnapshots, minorOf } from '@etcd-agent/etcd';
-import { grpcStream, processesWithArgument, signalProcess } from '@etcd-agent/platform';
-import type { SnapshotContent } from '@etcd-agent/protocol';
+import {
+  grpcStream,
+  type Priority,
+  processesWithArgument,
+  removeAbandonedUnits,
+  signalProcess,
+} from '@etcd-agent/platform';
+import { Fault, type SnapshotContent } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
+import { launcherOf } from '../../host/launcher.js';
 import { findRestoreProgram } from '../../member/binary/restore-program.js';
-import { restoreSnapshot } from './restore-snapshot.js';
+import { restoreWith } from './restore-snapshot.js';
 import { startServingEtcd } from './start-serving-etcd.js';
-import { createCredentials, type TemporaryCredentials, type TemporaryEtcd } from './temporary-etcd.js';
+import {
+  createCredentials,
+  type TemporaryCredentials,
+  type TemporaryEtcd,
+  temporaryDataDir,
+} from './temporary-etcd.js';
 
 const callMsMax = 30_000;
 const pollMs = 50;
@@ -23,32 +34,37 @@ const name = 'trial';
 /** Placeholder peer URL for the restored member. Nothing connects to it, because the member has no peers. */
 const peerURL = 'https://127.0.0.1:2380';
 
-type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'files' | 'clock' | 'chance' | 'log'>;
+type Where = Pick<
+  AgentHost,
+  'config' | 'paths' | 'services' | 'accounts' | 'files' | 'clock' | 'chance' | 'log'
+>;
 
 export interface TestRestoreRequest {
   readonly file: string;
   readonly checksum: 'right' | 'none';
   /** Scratch directory for the test restore. It must have enough free space and must not be used for anything else. */
   readonly directory: string;
+  readonly priority?: Priority;
 }
 
 /**
- * Runs a test restore and returns a summary of the snapshot's contents. Throws a Fault if the snapshot is unusable or
- * cannot be tested on this host.
+ * Runs a test restore and returns a summary of the snapshot's contents. Throws a `refused` Fault if the snapshot is
+ * unusable. Any other error means that the test could not be completed on this host.
  */
 export async function testRestore(
   host: Where,
-  { file, checksum, directory }: TestRestoreRequest,
+  { file, checksum, directory, priority }: TestRestoreRequest,
 ): Promise<SnapshotContent> {
   const { files, clock, chance } = host;
   const began = clock.monotonicMs();
   const program = await findRestoreProgram(host);
+  const launcher = await launcherOf(host, priority);
   await removeTestRestores(host, directory);
   await files.makeDirectory(directory, { mode: 0o700 });
-  const dataDir = join(directory, 'data');
+  const dataDir = temporaryDataDir(directory);
   let etcd: TemporaryEtcd | undefined;
   try {
-    await restoreSnapshot(host, {
+    await restoreWith(files, launcher, program, {
       file,
       dataDir,
       name,
@@ -60,13 +76,18 @@ export async function testRestore(
       bumpRevision: 0,
     });
     const credentials = await createCredentials(files, clock, directory);
-    const place = { etcd: program.etcd.path, name, directory, dataDir, quotaBytes };
+    const place = { launcher, etcd: program.etcd.path, name, directory, quotaBytes };
     etcd = await startServingEtcd(host, place, credentials);
     return {
       ...(await readContent(etcd, credentials)),
       etcdMinor: minorOf(program.etcd.version),
       tookMs: Math.round(clock.monotonicMs() - began),
     };
+  } catch (error) {
+    await etcd?.kill();
+    if (etcd?.hasRejectedData())
+      throw new Fault('refused', `${program.etcd.path} failed to read this data: ${etcd.exitReason()}`);
+    throw error;
   } finally {
     await etcd?.kill();
     await files
@@ -76,7 +97,11 @@ export async function testRestore(
 }
 
 /** Cleans up after an interrupted test restore by killing its temporary etcd and deleting its files. */
-export async function removeTestRestores({ files, clock, log }: Where, directory: string): Promise<void> {
+export async function removeTestRestores(
+  { files, clock, log, services, paths }: Where,
+  directory: string,
+): Promise<void> {
+  if (services.kind === 'systemd') await removeAbandonedUnits(paths.runDir);
   if (!(await files.exists(directory))) return;
   for (const left of await processesWithArgument(`--data-dir=${directory}`)) {
     log.warn({ pid: left.pid }, 'killing a leftover etcd process from a test restore');

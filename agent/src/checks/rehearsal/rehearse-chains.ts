@@ -54,7 +54,7 @@ export async function rehearseChains(
       if (problem !== undefined) return { kind: 'failed', problems: [problem] };
     }
 
-  const version = parseEtcdVersion((await versionAt(binary)) ?? '');
+  const version = parseEtcdVersion((await versionAt(host, binary)) ?? '');
   if (version === undefined) return { kind: 'skipped', why: `${binary} is missing or cannot be executed` };
   return withDiskSpace(host, async () => {
     for (const trust of trusts) {

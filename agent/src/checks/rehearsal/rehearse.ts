@@ -15,11 +15,11 @@ export async function rehearse(
   settings: RehearsedSettings,
   cancelled: Promise<void>,
 ): Promise<RehearsalResult> {
-  const version = parseEtcdVersion((await versionAt(binary)) ?? '');
+  const version = parseEtcdVersion((await versionAt(host, binary)) ?? '');
   if (version === undefined)
     return { kind: 'failed', problems: [`${binary} is missing or cannot be executed`] };
   // Validate the options as flags first, because etcd rejects unknown flags but ignores unknown environment variables.
-  const rejected = await optionProblems(binary, settings.options ?? {});
+  const rejected = await optionProblems(host, binary, settings.options ?? {});
   if (rejected.length > 0) return { kind: 'failed', problems: rejected };
   return withDiskSpace(host, async () => {
     try {

@@ -188,7 +188,7 @@ export class OfflineDefrag {
     const { dataDir } = job.spec.etcd;
     const pid = await stopped;
     const limits = { timeoutMs: defragMsMax(job), signal: this.copying.signal };
-    const copied = database.defragment(job.tool, dataDir, limits);
+    const copied = database.defragment(this.host, job.tool, dataDir, limits);
     await copied.catch(() => {});
     const { installed } = await this.parts.mutex.run(async () => {
       const installed = this.install(copied);

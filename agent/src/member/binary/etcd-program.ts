@@ -3,12 +3,19 @@
  * coordinator, and then the distribution's package.
  */
 import { existsSync } from 'node:fs';
-import { stat } from 'node:fs/promises';
+import { realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { architectureVariables, parseEtcdVersion } from '@etcd-agent/etcd';
-import { describeResult, plainEnvironment, runProgram } from '@etcd-agent/platform';
+import {
+  describeResult,
+  type ProgramResult,
+  plainEnvironment,
+  runProgram,
+  runTemporary,
+} from '@etcd-agent/platform';
 import type { EtcdProgram } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
+import { type LauncherHost, launcherOf } from '../../host/launcher.js';
 
 /** Both Debian and Red Hat packages install etcd here. */
 export const packagedEtcd = '/usr/bin/etcd';
@@ -16,7 +23,7 @@ export const packagedEtcd = '/usr/bin/etcd';
 export const sharedDirectory = '/usr/local/lib/etcd-agent/etcd';
 /** Replaces `sharedDirectory` on SELinux hosts, because systemd needs the `bin_t` label of /usr/libexec. */
 export const selinuxDirectory = '/usr/libexec/etcd-agent/etcd';
-/** Timeout for `etcd --version`, long enough for a slow disk with a cold page cache. */
+/** Timeout for a version query, long enough for a slow disk with a cold page cache. */
 const versionMsMax = 10_000;
 
 /** The environment for running etcd without etcd.conf. */
@@ -53,8 +60,8 @@ export async function etcdProgram(host: Where & Pick<AgentHost, 'files'>): Promi
 }
 
 /** Inspects the binary that will be used the next time etcd starts. */
-export async function etcdFacts(host: Where & Pick<AgentHost, 'files'>): Promise<EtcdProgram> {
-  return inspectEtcdBinary(await etcdProgram(host));
+export async function etcdFacts(host: LauncherHost & Pick<AgentHost, 'files'>): Promise<EtcdProgram> {
+  return inspectEtcdBinary(host, await etcdProgram(host));
 }
 
 /** Caches the version number of the most recently inspected etcd binary. */
@@ -64,11 +71,11 @@ let known: { readonly file: string; readonly version: string } | undefined;
  * Returns the version of the binary at `path`, or undefined if it is missing or cannot run. Runs the binary only on a
  * cache miss.
  */
-export async function versionAt(path: string): Promise<string | undefined> {
+export async function versionAt(host: LauncherHost, path: string): Promise<string | undefined> {
   const file = await identityOf(path);
   if (file === undefined) return undefined;
   if (known?.file === file) return known.version;
-  const facts = await inspectEtcdBinary(path);
+  const facts = await inspectEtcdBinary(host, path);
   return facts.kind === 'found' ? facts.version : undefined;
 }
 
@@ -81,10 +88,15 @@ async function identityOf(path: string): Promise<string | undefined> {
   return found && [path, found.dev, found.ino, found.size, found.ctimeMs].join(' ');
 }
 
-/** Runs the binary at `path` to get its version. */
-export async function inspectEtcdBinary(path: string): Promise<EtcdProgram> {
+/**
+ * Runs the binary at `path` to get its version. An uploaded binary runs unprivileged. Any other runs directly, because
+ * before an adoption only root may be able to execute it.
+ */
+export async function inspectEtcdBinary(host: LauncherHost, path: string): Promise<EtcdProgram> {
   const file = await identityOf(path);
-  const result = await runProgram(path, ['--version'], { timeoutMs: versionMsMax, env: etcdEnvironment });
+  const result = (await isInstalledByAdministrator(path))
+    ? await runProgram(path, ['--version'], { timeoutMs: versionMsMax, env: etcdEnvironment })
+    : await queryVersion(host, path, '--version', etcdEnvironment);
   if (result.kind === 'notStarted' && result.code === 'ENOENT') return { kind: 'missing', path };
   if (result.kind !== 'exited' || result.code !== 0)
     return { kind: 'broken', path, why: describeResult(path, result) };
@@ -95,17 +107,51 @@ export async function inspectEtcdBinary(path: string): Promise<EtcdProgram> {
     : { kind: 'found', path, version: version.text };
 }
 
+/** The last successful version query of each binary. It is kept because every query starts a unit. */
+const queries = new Map<string, { readonly file: string; readonly result: ProgramResult }>();
+
+/** Runs etcd or one of its tools as etcd's user, to print its version. */
+export async function queryVersion(
+  host: LauncherHost,
+  binary: string,
+  argument: string,
+  environment: Readonly<Record<string, string>>,
+): Promise<ProgramResult> {
+  const file = await identityOf(binary);
+  if (file === undefined)
+    return { kind: 'notStarted', code: 'ENOENT', message: 'file not found', stdout: '', stderr: '' };
+  const cached = queries.get(binary);
+  if (cached?.file === file) return cached.result;
+  const result = await runTemporary(await launcherOf(host), {
+    binary,
+    args: () => [argument],
+    environment,
+    timeoutMs: versionMsMax,
+  });
+  if (result.kind === 'exited' && result.code === 0) queries.set(binary, { file, result });
+  return result;
+}
+
+/** `privateEtcdDir` needs no check, because it is used only if etcd runs as the agent's user. */
+async function isInstalledByAdministrator(path: string): Promise<boolean> {
+  const resolve = (each: string): Promise<string> => realpath(each).catch(() => each);
+  const realPath = await resolve(path);
+  for (const directory of [sharedDirectory, selinuxDirectory])
+    if (path.startsWith(`${directory}/`) || realPath.startsWith(`${await resolve(directory)}/`)) return false;
+  return true;
+}
+
 /**
  * Creates a function that returns the installed etcd version, or undefined if no working binary has been found. The
  * package manager can replace the binary at any time, so every call checks it, but `etcd --version` runs only if it has
  * changed. The function keeps returning the previous version while the binary is being replaced.
  */
 export function installedEtcd(
-  host: Pick<AgentHost, 'config' | 'paths' | 'services' | 'files'>,
+  host: Pick<AgentHost, 'config' | 'paths' | 'services' | 'accounts' | 'files'>,
 ): AgentHost['installedEtcd'] {
   let last: string | undefined;
   return async () => {
-    last = (await versionAt(await etcdProgram(host))) ?? last;
+    last = (await versionAt(host, await etcdProgram(host))) ?? last;
     return last;
   };
 }

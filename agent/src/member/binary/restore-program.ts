@@ -4,16 +4,11 @@
  */
 import { dirname, join } from 'node:path';
 import { type EtcdVersion, featuresOf, minorOf, parseEtcdVersion } from '@etcd-agent/etcd';
-import { plainEnvironment, runProgram } from '@etcd-agent/platform';
+import { describeResult, type ProgramResult, plainEnvironment } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { etcdFacts } from './etcd-program.js';
+import { etcdFacts, queryVersion } from './etcd-program.js';
 
-/**
- * Timeout for `etcdutl version` or `etcdctl version`. Allows time to load the binary from a slow disk when the page
- * cache is cold.
- */
-const versionMsMax = 10_000;
 /** Environment for the restore tool. etcdctl 3.3 needs ETCDCTL_API=3 for its `snapshot` command. */
 export const restoreEnvironment = { ...plainEnvironment, ETCDCTL_API: '3' };
 
@@ -23,7 +18,7 @@ export interface RestoreProgram {
   readonly etcd: { readonly path: string; readonly version: EtcdVersion };
 }
 
-type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'files'>;
+type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'accounts' | 'files'>;
 
 /**
  * Finds an etcdutl or etcdctl binary that matches the etcd version. Searches the directory that contains etcd and the
@@ -43,7 +38,12 @@ export async function findRestoreProgram(host: Where): Promise<RestoreProgram> {
     for (const name of restorePrograms) {
       const path = join(place, name);
       if (!(await host.files.exists(path))) continue;
-      const found = await versionOf(path);
+      const result = await queryVersion(host, path, 'version', restoreEnvironment);
+      if (result.kind !== 'exited') {
+        others.push(describeResult(path, result));
+        continue;
+      }
+      const found = versionIn(result);
       if (found !== undefined && minorOf(found) === minorOf(version))
         return { path, version: found, etcd: { path: etcd.path, version } };
       others.push(`${path} is ${found === undefined ? 'not an etcd tool' : found.text}`);
@@ -56,8 +56,7 @@ export async function findRestoreProgram(host: Where): Promise<RestoreProgram> {
   );
 }
 
-async function versionOf(path: string): Promise<EtcdVersion | undefined> {
-  const result = await runProgram(path, ['version'], { timeoutMs: versionMsMax, env: restoreEnvironment });
+function versionIn(result: ProgramResult): EtcdVersion | undefined {
   if (result.kind !== 'exited' || result.code !== 0) return undefined;
   return parseEtcdVersion(/^etcd(?:ctl|utl) version:[ \t]*(\S+)/m.exec(result.stdout)?.[1] ?? '');
 }

@@ -12,10 +12,11 @@ import {
   chownAndSyncTree,
   describeResult,
   linuxFiles,
-  runProgram,
+  runTemporary,
   syncDirectory,
 } from '@etcd-agent/platform';
 import type { DatabaseFile } from '../../host/agent-host.js';
+import { launcherOf } from '../../host/launcher.js';
 import { findRestoreProgram, restoreEnvironment } from '../binary/restore-program.js';
 import { databaseOf } from './read-database.js';
 
@@ -43,15 +44,18 @@ export const linuxDatabaseFile: DatabaseFile = {
 
   unstage: (dataDir) => linuxFiles.removeTree(stagingOf(dataDir)),
 
-  async defragment(tool, dataDir, limits) {
+  async defragment(host, tool, dataDir, limits) {
     const [path, copy] = [databaseOf(dataDir), databaseOf(stagingOf(dataDir))];
     const original = await lstat(path);
     // These calls are not recursive, so that they cannot recreate a data directory that has been moved aside.
     for (const directory of [dirname(dirname(copy)), dirname(copy)]) await mkdir(directory);
     await link(path, copy);
-    const result = await runProgram(tool, ['defrag', `--data-dir=${stagingOf(dataDir)}`], {
+    const result = await runTemporary(await launcherOf(host), {
       ...limits,
-      env: restoreEnvironment,
+      binary: tool,
+      directory: stagingOf(dataDir),
+      args: ({ directory }) => ['defrag', `--data-dir=${directory}`],
+      environment: restoreEnvironment,
     });
     if (result.kind !== 'exited' || result.code !== 0) throw new Error(describeResult(tool, result));
     const { mtimeMs } = await lstat(path);

@@ -5,7 +5,7 @@
  *
  *     etcds/3.5.30/{etcd,etcdctl,etcdutl,source.json}     0755, immutable once created
  *     etcds/current -> 3.5.30                             used in the unit's command line
- *     etcds/incoming/                                     0700, removed on completion
+ *     etcds/incoming/                                     removed on completion
  */
 
 import { join } from 'node:path';
@@ -21,6 +21,7 @@ import {
 } from '@etcd-agent/platform';
 import { Fault, type InstalledFile, installedFileSchema } from '@etcd-agent/protocol';
 import { partialPath } from '../../host/file-upload.js';
+import type { LauncherHost } from '../../host/launcher.js';
 import { optionalText } from '../../host/optional-text.js';
 import { StateFile } from '../../host/state/state-file.js';
 import { inspectEtcdBinary } from '../binary/etcd-program.js';
@@ -30,6 +31,7 @@ import { incomingDirectory } from './upload-etcd.js';
 const relabelMsMax = 30_000;
 
 export interface FileInstall {
+  readonly host: LauncherHost;
   readonly files: Files;
   readonly log: Logger;
   readonly etcds: string;
@@ -118,7 +120,7 @@ export async function installFile(install: FileInstall): Promise<InstalledFile> 
 /** Installs the synced binaries in `unpacked`, which must be inside the `incoming` directory. */
 export async function installUnpacked(install: FileInstall, unpacked: string): Promise<InstalledFile> {
   const { files, etcds, sha256 } = install;
-  const source: InstalledFile = { version: await versionOf(files, unpacked), sha256 };
+  const source: InstalledFile = { version: await versionOf(install, unpacked), sha256 };
   // Write this file last, because it marks the directory as complete and synced.
   await sourceFile(files, unpacked).save(source);
   const name = await publish(install, unpacked, source);
@@ -156,7 +158,7 @@ async function unpack(part: string, into: string): Promise<void> {
 }
 
 /** Checks that the unpacked etcd can run on this host, and returns the version that it reports. */
-async function versionOf(files: Files, directory: string): Promise<string> {
+async function versionOf({ host, files, etcds }: FileInstall, directory: string): Promise<string> {
   const etcd = join(directory, 'etcd');
   const built = elfArchitecture(await files.readHead(etcd, elfHeadBytes));
   if (built !== process.arch)
@@ -165,7 +167,9 @@ async function versionOf(files: Files, directory: string): Promise<string> {
       `the uploaded etcd is built for ${built ?? 'a non-Linux platform'}, but this host is ${process.arch}`,
       wrongFile,
     );
-  const facts = await inspectEtcdBinary(etcd);
+  // The trial runs as etcd's user, who must be able to reach the binary.
+  await files.makeDirectory(incomingDirectory(etcds), { mode: 0o711 });
+  const facts = await inspectEtcdBinary(host, etcd);
   if (facts.kind === 'found') return facts.version;
   throw new Fault(
     'failed',

@@ -95,7 +95,7 @@ export class Installer {
     if (before !== undefined)
       return { version: before.version, path: join(etcds, before.name, 'etcd'), changed: false };
     return this.task.run('installing a file', async () => {
-      await installFile({ files, log, etcds, sha256, whenFree: undefined });
+      await installFile({ host: this.host, files, log, etcds, sha256, whenFree: undefined });
       const { version, name } = (await findInstalled(files, etcds, sha256))!;
       log.info({ version, sha256 }, 'etcd staged for an upgrade');
       return { version, path: join(etcds, name, 'etcd'), changed: true };
@@ -117,7 +117,14 @@ export class Installer {
       // Create the etcd account first, because the installation counts as complete as soon as the `current` symlink is
       // switched.
       await ensureAccount(host, this.transient);
-      const { version } = await installFile({ files: host.files, log: host.log, etcds, sha256, whenFree });
+      const { version } = await installFile({
+        host,
+        files: host.files,
+        log: host.log,
+        etcds,
+        sha256,
+        whenFree,
+      });
       host.log.info({ version, sha256, path }, 'etcd installed from a file');
       return { version, path, changed: true };
     });

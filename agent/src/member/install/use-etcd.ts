@@ -27,7 +27,7 @@ export async function resolveEtcdChoice(
   const directory = etcdVersionsDirectory(host);
   const found = program === 'package' ? undefined : await findInstalled(host.files, directory, program);
   const path = found === undefined ? packagedEtcd : join(directory, found.name, 'etcd');
-  const version = program === 'package' ? await versionAt(packagedEtcd) : found?.version;
+  const version = program === 'package' ? await versionAt(host, packagedEtcd) : found?.version;
   if (version === undefined) throw new Fault('refused', 'the requested etcd is not installed on this host');
   return { path, version };
 }

@@ -87,7 +87,7 @@ export const maintenanceHandlers: Handlers<MaintenanceMethods, CallContext> = {
   async 'etcd.tryOptions'({ options, program }, { host }) {
     const path =
       program === undefined ? await etcdProgram(host) : (await resolveEtcdChoice(host, program)).path;
-    return { problems: await optionProblems(path, options) };
+    return { problems: await optionProblems(host, path, options) };
   },
 
   async 'maintenance.hold'({ id, forMs, what }, { reconciler: { healer } }) {

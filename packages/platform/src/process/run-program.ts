@@ -135,7 +135,7 @@ export function describeResult(program: string, result: ProgramResult): string {
   }
 }
 
-function killGroup(pid: number | undefined): void {
+export function killGroup(pid: number | undefined): void {
   if (pid === undefined) {
     return;
   }

@@ -3,6 +3,12 @@
  * manager implements it.
  */
 
+/** The kernel's maximum, which makes a process the OOM killer's first choice. */
+export const oomScoreAdjust = 1000;
+
+/** A shell command that makes the shell and its children the OOM killer's first choice. */
+export const raiseOomScore = `{ echo ${oomScoreAdjust} >/proc/self/oom_score_adj; } 2>/dev/null`;
+
 export interface ThrowawayUnit {
   /** The name of the temporary unit, which must be unique on the host. */
   readonly name: string;

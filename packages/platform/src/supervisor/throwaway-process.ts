@@ -3,14 +3,14 @@ import { spawn } from 'node:child_process';
 import { open } from 'node:fs/promises';
 import type { Owner } from '../files/files.js';
 import { plainEnvironment } from '../process/run-program.js';
-import type { Throwaway, ThrowawayUnit } from '../services/throwaway.js';
+import { raiseOomScore, type Throwaway, type ThrowawayUnit } from '../services/throwaway.js';
 
 /**
  * A shell script that runs etcd ($1) until stdin closes, then removes the scratch directory ($2). Cleanup happens even
  * if the parent process is killed with SIGKILL, because the kernel then closes the stdin pipe.
  */
 const script = `exec 3<&0
-"$1" 3<&- & etcd=$!
+{ ${raiseOomScore}; exec "$1"; } 3<&- & etcd=$!
 { read -r line <&3; kill -9 $etcd; } & watcher=$!
 wait $etcd; code=$?
 exec 2>/dev/null

@@ -9,7 +9,7 @@ import { linuxFiles as files } from '../files/linux-files.js';
 import { describeResult } from '../process/run-program.js';
 import { conflictingVariables, proxyVariables } from '../services/excluded-variables.js';
 import { type EtcdUnit, ServiceError } from '../services/service-manager.js';
-import type { Throwaway, ThrowawayUnit } from '../services/throwaway.js';
+import { oomScoreAdjust, type Throwaway, type ThrowawayUnit } from '../services/throwaway.js';
 import { callSystemctl, reloadTimeoutMs, Systemctl } from './systemctl.js';
 import { openFilesMax, path, quoted } from './unit-file.js';
 import { readUnit } from './unit-reading.js';
@@ -90,6 +90,7 @@ export function renderThrowawayUnit(
     ...(user === undefined ? [] : [`User=${user}`, 'Group=']),
     `LimitNOFILE=${openFilesMax}`,
     'PrivateTmp=yes',
+    `OOMScoreAdjust=${oomScoreAdjust}`,
     `UnsetEnvironment=${[...new Set([...proxyVariables, ...conflictingVariables, ...foreign])].join(' ')}`,
     `EnvironmentFile=${path('environmentFile', unit.environmentFile)}`,
     'Type=oneshot',
@@ -127,6 +128,6 @@ async function pendingDropIns(): Promise<string[]> {
   return names.filter((name) => name.endsWith('.conf')).map((name) => join(directory, name));
 }
 
-function unitFileOf(name: string): string {
+export function unitFileOf(name: string): string {
   return join('/run/systemd/system', `${name}.service`);
 }

@@ -16,7 +16,7 @@ const head = [
 ];
 
 /** Settings that apply regardless of where the data directory is. */
-const always = [
+export const baseSandbox: readonly string[] = [
   'NoNewPrivileges=yes',
   'CapabilityBoundingSet=',
   '# Protect data and keys: make new files private and disable core dumps.',
@@ -71,5 +71,5 @@ export function renderSandbox({
       ? setting
       : `# ${setting} is omitted because etcd stores its data in ${place}.`;
   });
-  return [...head, ...closed, ...always, ''].join('\n');
+  return [...head, ...closed, ...baseSandbox, ''].join('\n');
 }

@@ -20,13 +20,19 @@ import {
   removalEntry,
   replayMemberName,
 } from '@etcd-agent/etcd';
-import { freeLoopbackPorts, linuxFiles, systemClock } from '@etcd-agent/platform';
+import { freeLoopbackPorts, type Launcher, linuxFiles, systemClock } from '@etcd-agent/platform';
 import type { RestoreProgram } from '../../../member/binary/restore-program.js';
 import { restoreWith } from '../../snapshots/restore-snapshot.js';
-import { createCredentials, startTemporaryEtcd, type TemporaryEtcd } from '../../snapshots/temporary-etcd.js';
+import {
+  createCredentials,
+  startTemporaryEtcd,
+  type TemporaryEtcd,
+  temporaryDataDir,
+} from '../../snapshots/temporary-etcd.js';
 import { quotaBytes } from '../../snapshots/test-restore.js';
 
 export interface FollowerOptions {
+  readonly launcher: Launcher;
   readonly program: RestoreProgram;
   /** A scratch directory, which is emptied first. */
   readonly directory: string;
@@ -54,10 +60,10 @@ export class Follower {
   ) {}
 
   static async start(options: FollowerOptions, snapshot: string): Promise<Follower> {
-    const { program, directory } = options;
+    const { launcher, program, directory } = options;
     await linuxFiles.removeTree(directory);
     await linuxFiles.makeDirectory(directory, { mode: 0o700 });
-    const [name, token, dataDir] = [replayMemberName, randomUUID(), join(directory, 'data')];
+    const [name, token, dataDir] = [replayMemberName, randomUUID(), temporaryDataDir(directory)];
     // Nothing listens on these ports, and no other program has a certificate that etcd would accept.
     const initialCluster = (await freeLoopbackPorts(3)).map((port, at) => ({
       name: at === 0 ? name : `${name}${at}`,
@@ -68,7 +74,7 @@ export class Follower {
       MemberId,
       MemberId,
     ];
-    await restoreWith(linuxFiles, program, {
+    await restoreWith(linuxFiles, launcher, program, {
       ...initialCluster[0]!,
       file: snapshot,
       dataDir,
@@ -87,7 +93,7 @@ export class Follower {
         etcd: program.etcd.path,
         name,
         directory,
-        dataDir,
+        launcher,
         quotaBytes,
         extraFlags,
       });
@@ -133,7 +139,7 @@ export class Follower {
 
   /** Stops etcd once its database has every entry, and returns the database's path. */
   async finish(): Promise<string> {
-    const path = join(this.options.directory, 'data', 'member', 'snap', 'db');
+    const path = join(temporaryDataDir(this.options.directory), 'member', 'snap', 'db');
     // Removing a member is a last write that is visible in the file and touches no key.
     await this.append([removalEntry(this.ids[2])]);
     await this.waitFor('save its database', () =>

@@ -42,6 +42,11 @@ it.each<[string, SnapshotSituation, RegExp]>([
     situation(node('a', 12, { leads: true }), [node('b', 6.01)], { policy: { ...policy, continuous: true } }),
     /^take/,
   ],
+  [
+    'the test restore fits only in the space of an unverified snapshot',
+    situation(node('a', null), [], { freeBytes: 2.5 * 1024 ** 3, supersededBytes: 1024 ** 3 }),
+    /^take/,
+  ],
   ['none exists', situation(node('a', null), [node('b', null)]), /^take: no snapshot exists/],
   [
     'none exists and a peer ranks first',

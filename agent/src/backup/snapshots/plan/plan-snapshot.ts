@@ -5,7 +5,7 @@
  * that they report. When a snapshot is due, the first-ranked agent takes it immediately, and the others wait for a
  * delay proportional to their rank. If two agents still try at the same time, a lock in etcd lets only one proceed.
  */
-import { type SnapshotPolicy, sizeText, timeText } from '@etcd-agent/protocol';
+import { type SnapshotPolicy, type StoredSnapshot, sizeText, timeText } from '@etcd-agent/protocol';
 
 /**
  * An agent that could take a snapshot. `ageMs` is the age of its newest verified snapshot since the last restore, or
@@ -29,6 +29,8 @@ export interface SnapshotSituation {
   /** The other agents that are currently reachable. */
   readonly peers: readonly Candidate[];
   readonly freeBytes: number;
+  /** The size of the `supersededSnapshots`, which becomes available to the test restore. */
+  readonly supersededBytes?: number;
   /** Database size as reported by etcd. */
   readonly dbSizeBytes: number;
   /**
@@ -112,6 +114,14 @@ export function planRequestedSnapshot(situation: SnapshotSituation): SnapshotDec
   return obstacle === undefined ? { kind: 'take', why: 'requested by an operator' } : wait(obstacle);
 }
 
+/**
+ * Selects the unverified snapshots that a new one replaces before its test restore. Repeatedly killed tests therefore
+ * cannot fill the disk.
+ */
+export function supersededSnapshots(stored: readonly StoredSnapshot[]): StoredSnapshot[] {
+  return stored.filter(({ origin, verified }) => origin === 'scheduled' && verified === null);
+}
+
 /** Backs off if gaps recur, because frequent snapshots would push the older ones out of the retention. */
 function isBaseDue({ missingBase, me, policy }: SnapshotSituation): boolean {
   if (missingBase === undefined) return false;
@@ -119,8 +129,14 @@ function isBaseDue({ missingBase, me, policy }: SnapshotSituation): boolean {
   return me.ageMs === null || me.ageMs >= delayMs;
 }
 
-function spaceShortage({ policy, freeBytes, dbSizeBytes }: SnapshotSituation): string | undefined {
-  const wanted = 2 * dbSizeBytes + testRestoreBytes + policy.minFreeBytes;
+function spaceShortage({
+  policy,
+  freeBytes,
+  dbSizeBytes,
+  supersededBytes = 0,
+}: SnapshotSituation): string | undefined {
+  const wanted =
+    dbSizeBytes + Math.max(0, dbSizeBytes - supersededBytes) + testRestoreBytes + policy.minFreeBytes;
   if (freeBytes >= wanted) return undefined;
   return `the snapshot directory has ${sizeText(freeBytes)} free, but a snapshot, its test restore and minFreeBytes require ${sizeText(wanted)}`;
 }

@@ -1,0 +1,31 @@
+/** Runs a temporary program under either service manager, and lends it the files that it needs. */
+
+import type { ProgramResult } from '../process/run-program.js';
+import { type Loan, lendPaths } from './lend-paths.js';
+import { runAsProcess } from './temporary-process.js';
+import type { Launcher, TemporaryProgram } from './temporary-program.js';
+import { runAsUnit } from './temporary-unit.js';
+
+/**
+ * Runs a program to completion. Only an `exited` result comes from the program itself; any other says nothing about its
+ * input. Rejects if an unprivileged program leaves anything but files and directories, so the caller can safely use
+ * paths in the shared directory afterward.
+ */
+export async function runTemporary(launcher: Launcher, program: TemporaryProgram): Promise<ProgramResult> {
+  const { user, serviceManager } = launcher;
+  const run = serviceManager === 'systemd' ? runAsUnit : runAsProcess;
+  const timeout = AbortSignal.timeout(Math.ceil(program.timeoutMs));
+  const signal = AbortSignal.any(program.signal === undefined ? [timeout] : [timeout, program.signal]);
+  let loan: Loan | undefined;
+  let result: ProgramResult;
+  try {
+    if (user !== undefined) loan = await lendPaths(program, user);
+    result = await run({ ...launcher, ...(loan && { user: loan.user }) }, program, signal);
+  } catch (error) {
+    const { code = 'UNKNOWN', message } = error as NodeJS.ErrnoException;
+    result = { kind: 'notStarted', code, message, stdout: '', stderr: '' };
+  }
+  await loan?.reclaim();
+  if (result.kind === 'exited' || !timeout.aborted) return result;
+  return { kind: 'timedOut', timeoutMs: program.timeoutMs, stdout: result.stdout, stderr: result.stderr };
+}

@@ -1,0 +1,82 @@
+/** Runs a temporary program as a child process, for hosts without systemd. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { type FileHandle, open, realpath } from 'node:fs/promises';
+import { killGroup, type ProgramResult } from '../process/run-program.js';
+import { raiseOomScore } from '../services/throwaway.js';
+import {
+  type Launcher,
+  lowPriority,
+  outputBytesMax,
+  type Priority,
+  type TemporaryProgram,
+} from './temporary-program.js';
+
+const scripts: Readonly<Record<Priority, string>> = {
+  normal: `${raiseOomScore}; exec "$@"`,
+  low: `${raiseOomScore}; ionice -c 2 -n ${lowPriority.ioLevel} -p $$ 2>/dev/null; exec nice -n ${lowPriority.nice} "$@"`,
+};
+/** Kills the process group $1 when stdin closes, which the kernel does even if the caller is killed with SIGKILL. */
+const watcherScript = 'read -r line; kill -9 "-$1"';
+/** The shell's exit codes for a program that it cannot execute. */
+const execFailures: readonly number[] = [126, 127];
+const firstSharedDescriptor = 3;
+
+export async function runAsProcess(
+  { user, priority }: Launcher,
+  program: TemporaryProgram,
+  signal: AbortSignal,
+): Promise<ProgramResult> {
+  const handles: FileHandle[] = [];
+  // A path through an inherited descriptor needs no access to the parent directories.
+  const share = async (path: string | undefined): Promise<string> => {
+    if (path === undefined) return '';
+    if (user === undefined) return realpath(path);
+    handles.push(await open(path));
+    return `/proc/self/fd/${firstSharedDescriptor + handles.length - 1}`;
+  };
+  try {
+    const args = program.args({
+      directory: await share(program.directory),
+      input: await share(program.input),
+    });
+    const child = spawn('/bin/sh', ['-c', scripts[priority], 'sh', program.binary, ...args], {
+      env: { ...program.environment },
+      cwd: '/',
+      stdio: ['ignore', 'pipe', 'pipe', ...handles.map(({ fd }) => fd)],
+      detached: true,
+      ...user?.owner,
+    });
+    await once(child, 'spawn');
+    return await supervise(child, signal);
+  } finally {
+    await Promise.all(handles.map((handle) => handle.close()));
+  }
+}
+
+async function supervise(child: ChildProcess, signal: AbortSignal): Promise<ProgramResult> {
+  const output = { stdout: '', stderr: '' };
+  for (const name of ['stdout', 'stderr'] as const)
+    child[name]!.setEncoding('utf8').on('data', (text: string) => {
+      output[name] = (output[name] + text).slice(-outputBytesMax);
+    });
+  const abort = (): void => {
+    killGroup(child.pid);
+    // A grandchild that left the process group could keep the pipes open indefinitely.
+    child.stdout!.destroy();
+    child.stderr!.destroy();
+  };
+  const watcher = spawn('/bin/sh', ['-c', watcherScript, 'sh', String(child.pid)], {
+    stdio: ['pipe', 'ignore', 'ignore'],
+    detached: true,
+  }).on('error', abort);
+  child.once('exit', () => killGroup(child.pid));
+  if (signal.aborted) abort();
+  signal.addEventListener('abort', abort);
+  const [code, killedBy] = (await once(child, 'close')) as [number, NodeJS.Signals | null];
+  signal.removeEventListener('abort', abort);
+  watcher.kill('SIGKILL');
+  if (killedBy !== null) return { kind: 'signalled', signal: killedBy, ...output };
+  if (!execFailures.includes(code)) return { kind: 'exited', code, ...output };
+  return { kind: 'notStarted', code: 'ENOEXEC', message: output.stderr.trim().slice(-500), ...output };
+}

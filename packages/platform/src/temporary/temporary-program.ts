@@ -1,0 +1,44 @@
+/** Describes a run of etcd or one of its tools that is not the member: it is unprivileged, and may be killed at any time. */
+import type { Owner } from '../files/files.js';
+
+/** `low` is for scheduled work. Work that an operator or a stopped member waits for is `normal`. */
+export type Priority = 'normal' | 'low';
+
+export interface ProgramUser {
+  readonly name: string;
+  readonly owner: Owner;
+}
+
+/** How this host runs temporary programs. It is plain JSON, so that it can be sent to a worker process. */
+export interface Launcher {
+  readonly serviceManager: 'systemd' | 'process';
+  /** A volatile directory that every user can enter. */
+  readonly runDir: string;
+  /** If omitted, programs run as the caller's user. */
+  readonly user?: ProgramUser;
+  readonly priority: Priority;
+}
+
+/** The paths that a program can use even if its user cannot enter their parent directories. */
+export interface SharedPaths {
+  /** A directory that belongs to the program's user during the run, and to the caller afterward. */
+  readonly directory: string;
+  /** A private file that the program can read during the run. It is shared only together with a directory. */
+  readonly input: string;
+}
+
+export interface TemporaryProgram extends Partial<SharedPaths> {
+  readonly binary: string;
+  /** Builds the arguments from the shared paths as the program sees them. */
+  readonly args: (visible: SharedPaths) => readonly string[];
+  readonly environment: Readonly<Record<string, string>>;
+  readonly timeoutMs: number;
+  /** Kills the program when aborted. */
+  readonly signal?: AbortSignal;
+}
+
+/** About a tenth of the normal share. The idle classes are avoided, because a busy host would never finish a backup. */
+export const lowPriority = { nice: 10, ioLevel: 7, weight: 10 } as const;
+
+/** The amount that is kept from the end of stdout, and from the end of stderr. */
+export const outputBytesMax = 128 * 1024;

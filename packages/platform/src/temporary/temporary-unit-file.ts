@@ -1,0 +1,109 @@
+/** Renders the unit of a temporary program, and parses the exit status that the unit records. */
+import { join } from 'node:path';
+import type { ProgramResult } from '../process/run-program.js';
+import { proxyVariables } from '../services/excluded-variables.js';
+import { oomScoreAdjust } from '../services/throwaway.js';
+import { unitFileOf } from '../systemd/throwaway-unit.js';
+import { path } from '../systemd/unit-file.js';
+import { baseSandbox } from '../systemd/unit-sandbox.js';
+import { type Launcher, lowPriority, type TemporaryProgram } from './temporary-program.js';
+
+/** The caller enforces the timeout. systemd does so this much later, in case the caller is gone. */
+const graceSeconds = 30;
+/** systemd reserves the exit codes from here on for failures to set up the process. */
+const firstSetupCode = 200;
+const execFailedCode = 203;
+
+/** `Nice=` and the I/O level apply if the cgroup controllers are unavailable, and the weights apply otherwise. */
+const lowPrioritySettings: readonly string[] = [
+  `Nice=${lowPriority.nice}`,
+  'IOSchedulingClass=best-effort',
+  `IOSchedulingPriority=${lowPriority.ioLevel}`,
+  `CPUWeight=${lowPriority.weight}`,
+  `IOWeight=${lowPriority.weight}`,
+];
+
+/** The files of one run. `directory` and `input` are the mount points of the shared paths. */
+export type UnitPaths = Readonly<
+  Record<'root' | 'directory' | 'input' | 'stdout' | 'stderr' | 'status', string>
+>;
+
+export function unitPaths(runDir: string, name: string): UnitPaths {
+  const root = join(runDir, name);
+  return {
+    root,
+    directory: join(root, 'directory'),
+    input: join(root, 'input'),
+    stdout: join(root, 'stdout'),
+    stderr: join(root, 'stderr'),
+    status: join(root, 'status'),
+  };
+}
+
+/** @param managerVariables the names of the environment variables that systemd passes to every service */
+export function renderTemporaryUnit(
+  name: string,
+  { runDir, user, priority }: Launcher,
+  { binary, args, environment, timeoutMs, directory, input }: TemporaryProgram,
+  managerVariables: readonly string[],
+): string {
+  const paths = unitPaths(runDir, name);
+  const foreign = managerVariables.filter(
+    (each) => /^ETCD\w+$/.test(each) && environment[each] === undefined,
+  );
+  const recordExit = 'echo "$EXIT_CODE $EXIT_STATUS" >"$1"; rm -f "$2"';
+  return [
+    '[Unit]',
+    'Description=Temporary program of etcd-agent',
+    'CollectMode=inactive-or-failed',
+    '[Service]',
+    'Type=oneshot',
+    ...(user === undefined ? [] : [`User=${user.name}`]),
+    ...baseSandbox,
+    // PrivateTmp= is omitted, because it cannot be set up on a full root file system.
+    'ProtectSystem=strict',
+    'ProtectHome=read-only',
+    ...(directory === undefined ? [] : [`BindPaths=${quote(directory)}:${quote(paths.directory)}`]),
+    ...(input === undefined ? [] : [`BindReadOnlyPaths=${quote(input)}:${quote(paths.input)}`]),
+    `OOMScoreAdjust=${oomScoreAdjust}`,
+    ...(priority === 'low' ? lowPrioritySettings : []),
+    ...Object.entries(environment).map(([key, value]) => `Environment=${quote(`${key}=${value}`)}`),
+    `UnsetEnvironment=${[...proxyVariables, ...foreign].join(' ')}`,
+    // The caller reports failures, so the dash keeps them from also appearing as failed units.
+    `ExecStart=${commandLine([`-${binary}`, ...args(paths)])}`,
+    `ExecStopPost=-+/bin/sh -c ${commandLine([recordExit, 'sh', paths.status, unitFileOf(name)])}`,
+    `StandardOutput=file:${path('runDir', paths.stdout)}`,
+    `StandardError=file:${path('runDir', paths.stderr)}`,
+    `TimeoutStartSec=${Math.ceil(timeoutMs / 1000) + graceSeconds}`,
+    'KillSignal=SIGKILL',
+    '',
+  ].join('\n');
+}
+
+/** Parses the status file. Returns undefined if the unit recorded no exit. */
+export function parseExitStatus(
+  text: string,
+  output: Pick<ProgramResult, 'stdout' | 'stderr'>,
+): ProgramResult | undefined {
+  const [, kind, status] = /^(exited|killed|dumped) (\S+)\n$/.exec(text) ?? [];
+  if (kind === undefined) return undefined;
+  if (kind !== 'exited') return { kind: 'signalled', signal: `SIG${status}` as NodeJS.Signals, ...output };
+  const code = Number(status);
+  if (code < firstSetupCode) return { kind: 'exited', code, ...output };
+  const cause =
+    code === execFailedCode ? "etcd's user cannot execute it" : 'systemd cannot set up its sandbox';
+  const message = `${cause} (status ${code}); see journalctl -u 'etcd-temporary-*'`;
+  return { kind: 'notStarted', code: 'ENOEXEC', message, ...output };
+}
+
+function commandLine(words: readonly string[]): string {
+  return words.map((word) => quote(word).replaceAll('$', () => '$$')).join(' ');
+}
+
+/** Arguments can come from the network, so a word must never end its quotes or its line, or expand a specifier. */
+function quote(word: string): string {
+  const escaped = word.replace(/["\\\p{Cc}]/gu, (character) =>
+    Buffer.from(character).toString('hex').replace(/../g, '\\x$&'),
+  );
+  return `"${escaped.replaceAll('%', '%%')}"`;
+}
