@@ -77,9 +77,18 @@ describe("publishing each node's configuration (spec) to the agents", () => {
 
   it('skips a re-enrolled node and suggests the bootstrap command, which also issues its certificates', async () => {
     const { cluster, record, sent, links } = await setUp([3, 3, 0]);
-    const { missed } = await publish(cluster, { ...record, unwanted: ['n0'] }, fakeConnections(links));
+    const replaces = [{ node: 'n2', memberId: record.members[2]!.memberId }];
+    const { missed } = await publish(cluster, { ...record, replaces }, fakeConnections(links));
     expect(sent.map(({ node }) => node)).toEqual(['n0', 'n1']);
     expect(missed.map(({ failure }) => failure.parts.next)).toEqual(['coordinator bootstrap']);
+  });
+
+  it('suggests both an upgrade and a replacement if an older agent has no spec and no replacement is recorded', async () => {
+    const { cluster, record, links } = await setUp([3, 3, 0]);
+    const { missed } = await publish(cluster, record, fakeConnections(links));
+    expect(missed[0]?.failure.parts.next).toMatch(
+      /upgrade the etcd-agent package on n2, .*\nif the host was reinstalled: coordinator token n2 --replace/,
+    );
   });
 });
 

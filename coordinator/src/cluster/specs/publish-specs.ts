@@ -6,7 +6,7 @@
 
 import { ignoreUnknownMethod, type MemberSpec } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
-import { stageCommand } from '../../base/advice/route.js';
+import { applyCommand, stageCommand } from '../../base/advice/route.js';
 import { Failure } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { type Answers, askAgents, type FailedAgent } from '../agents/ask-agents.js';
@@ -87,7 +87,7 @@ async function restoreSpec({ state }: Cluster, link: NodeLink, spec: MemberSpec)
     throw new Failure({
       exit: 'refused',
       what: `${spec.node} has lost its configuration, and its agent is too old to receive it again`,
-      ...refusals.agentsTooOld(),
+      next: `if it still has its data: upgrade the etcd-agent package on ${spec.node}, then ${applyCommand()}\n${refusals.hostReinstalled(spec).next}`,
     });
   // Revocations skip an agent while it has no spec.
   const configured = { ...link, hello: { ...link.hello, generation: spec.generation } };
