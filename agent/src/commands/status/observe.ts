@@ -33,6 +33,7 @@ import { activityFile } from '../../reconciler/watchdog/activity-report.js';
 import type { EtcdctlFacts, StatusFacts } from './facts.js';
 import { queryMembers } from './query-members.js';
 import type { StoredState } from './read-state.js';
+import { stateDiskProblems } from './state-disk.js';
 
 type Host = Pick<AgentHost, 'config' | 'files' | 'paths'> & {
   readonly services: Pick<AgentHost['services'], 'kind'>;
@@ -76,6 +77,7 @@ export async function observeStatus(
     etcdctl,
     configProblems: problems.map(problemText),
     stateProblems: [
+      ...(await stateDiskProblems(config.stateDir)),
       ...state.errors.map((error) => ({
         what: error.message,
         next: error instanceof StateError ? error.next : `ls -ld ${error.path}`,

@@ -1,0 +1,21 @@
+/** Finds the disk problems that keep the agent from working although all of its files are readable. */
+import { access, constants } from 'node:fs/promises';
+import { linuxFiles } from '@etcd-agent/platform';
+import type { StatusFacts } from './facts.js';
+
+/** More than the agent's reserved space, which it releases when the disk fills up. */
+const freeBytesMin = 1024 ** 2;
+
+export async function stateDiskProblems(stateDir: string): Promise<StatusFacts['stateProblems']> {
+  const isReadOnly = await access(stateDir, constants.W_OK).then(
+    () => false,
+    (error: NodeJS.ErrnoException) => error.code === 'EROFS',
+  );
+  const disk = `the file system of ${stateDir}`;
+  if (isReadOnly)
+    return [{ what: `${disk} is read-only`, next: `findmnt -T ${stateDir}   # repair or remount it` }];
+  const freeBytes = await linuxFiles.freeBytes(stateDir).catch(() => Number.POSITIVE_INFINITY);
+  return freeBytes < freeBytesMin
+    ? [{ what: `${disk} is full`, next: `df -h ${stateDir}   # free up disk space` }]
+    : [];
+}
