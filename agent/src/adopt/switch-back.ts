@@ -31,7 +31,13 @@ export async function switchBack(
   if (problem !== undefined) throw new Fault('refused', problem);
 
   await heal.forget();
-  for (const path of [paths.servedVersion, paths.startedWith, paths.diskVerified, paths.observedLog])
+  for (const path of [
+    paths.servedVersion,
+    paths.uncheckedAlarm,
+    paths.startedWith,
+    paths.diskVerified,
+    paths.observedLog,
+  ])
     await files.remove(path);
   await forgetCertificates(host);
   await chownData(files, system, journal, (path) => originalOwner(owners, path));

@@ -181,6 +181,8 @@ export function pathsOf(config: AgentConfig) {
     healing: state('healing.json'),
     positions: state('positions.json'),
     repair: state('repair.json'),
+    /** Exists from an alarm during which etcd did not check permissions until the members' data has matched. */
+    uncheckedAlarm: state('unchecked-alarm'),
     /** The etcd version that last ran on this node. */
     servedVersion: state('served-version'),
     /**

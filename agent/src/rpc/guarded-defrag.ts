@@ -4,7 +4,7 @@ import { type AgentMethods, Fault, type ResultOf, stepMessage } from '@etcd-agen
 import { ownConnection } from '../heal/execute/execute-maintenance.js';
 import { votersForLock } from '../heal/execute/membership-calls.js';
 import type { Healer } from '../heal/healer.js';
-import { quorumObstacle } from '../heal/plan/maintenance/offline-defrag.js';
+import { quorumObstacle, restartObstacle } from '../heal/plan/maintenance/offline-defrag.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { lockFailureReason, membershipLock, underLock } from '../member/cluster-lock.js';
 import type { Reconciler } from '../reconciler/reconciler.js';
@@ -71,7 +71,8 @@ async function begin(healer: Healer, tool: string, by: string): Promise<Result |
   const { spec, observed, observation } = assessment;
   const { own, journal } = observed;
   if (own.kind !== 'answers' || !own.healthy || journal !== undefined) return notNow('it is not healthy');
-  const obstacle = quorumObstacle(observed) ?? healer.whyOld(assessment);
+  // An alarm may have been raised while the agent waited for the lock.
+  const obstacle = restartObstacle(observed, false) ?? quorumObstacle(observed) ?? healer.whyOld(assessment);
   if (obstacle !== undefined) return notNow(obstacle);
   await healer.events.record(
     'decided',

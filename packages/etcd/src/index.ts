@@ -11,6 +11,7 @@ export type {
 } from './client/admin.js';
 export { EtcdError } from './client/admin.js';
 export { type AuthSettings, connectAuthClient, type EtcdAuthClient } from './client/auth-client.js';
+export { compareRevisions } from './client/compare-revisions.js';
 export { cancelDowngrade, connectDowngrade, type DowngradeClient } from './client/downgrade-client.js';
 export { connectEtcd } from './client/etcd3-admin.js';
 export { preloadEtcd3 } from './client/etcd3-client.js';
@@ -151,6 +152,7 @@ export { hasQuorum, quorum, tolerates } from './quorum.js';
 export { type QuorumProbe, type QuorumState, type QuorumTrack, trackQuorum } from './quorum-state.js';
 export { elfArchitecture, elfHeadBytes } from './versions/elf.js';
 export {
+  alarmSkipsPermissions,
   compactMsMax,
   dataDiskBytesMin,
   defragBytesNeeded,
@@ -161,6 +163,7 @@ export {
   isPauseNoticeable,
   lagging,
   onlineDefragRisks,
+  restartDuringAlarmRisk,
   walDiskBytesMin,
 } from './versions/space-rules.js';
 export { architectureVariables, renderArchitectureConf } from './versions/unsupported-arch.js';

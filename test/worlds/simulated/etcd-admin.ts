@@ -113,6 +113,7 @@ export function simulatedAdmin(world: EtcdWorld, connection: ClientOptions): Sim
       await call(service.get('health'));
       return { tookMs: world.clock.nowMs - startedMs, permitted: true };
     },
+    isAuthEnabled: async () => false,
     alarms: () =>
       call(service.propose({ kind: 'nothing' }, (_, server): Alarm[] => [...server.disk!.applied.alarms])),
     disarm: (alarm) => call(service.disarm(alarm)),

@@ -21,6 +21,7 @@ import type { DataFacts, DiskCheck, ObservedState, OwnEtcd } from '../plan/obser
 import type { HealStep } from '../plan/step.js';
 import { AccessReader } from './checks/access-reader.js';
 import { AlarmReader } from './checks/alarm-reader.js';
+import { DivergenceWatch } from './checks/divergence-watch.js';
 import { DnsWatch } from './checks/dns-watch.js';
 import { KeyComparison } from './checks/key-comparison.js';
 import { LatencyWatch, type Poll } from './checks/latency-watch.js';
@@ -82,6 +83,7 @@ export class Observer {
   private readonly question: BackgroundProbe;
   private readonly rows: MemberRows;
   private readonly keys: KeyComparison;
+  private readonly divergence: DivergenceWatch;
   private readonly service: ServiceHistory;
   private readonly log: LogCheck;
   private readonly files = new NodeFiles();
@@ -110,6 +112,7 @@ export class Observer {
     this.dns = new DnsWatch(host);
     this.question = new BackgroundProbe(host.clock, onAnswer);
     this.keys = new KeyComparison(host);
+    this.divergence = new DivergenceWatch(host);
     this.rows = new MemberRows(host);
     this.service = new ServiceHistory(host);
     this.log = new LogCheck(host, followedLog, observationHistory);
@@ -160,6 +163,13 @@ export class Observer {
     const observed = await this.join(spec, stored, observation, { nowMs, anew: mode.anew, lookups });
     this.wasUnwanted = observed.state.me.unwantedBy !== undefined;
     const hashes = this.keys.observe(observed.state, observation, observed.credentials);
+    const divergence = await this.divergence.observe({
+      ...observed.state,
+      hashes,
+      observation,
+      anew: mode.anew,
+      matchedMs: this.keys.matchedMs,
+    });
     const stalledMs = await this.progress.stalledMs(observed.state, spec.etcd.dataDir, nowMs);
     this.credentials = observed.credentials;
     const maintenance = await this.maintenance.facts(spec, observation, pidOf(stored.state), running);
@@ -167,7 +177,7 @@ export class Observer {
     const pid = isExpectedToLag(observed.state) ? undefined : pidOf(stored.state);
     const poll = { spec, identity, credentials, observation, pid };
     const latency = this.latency.observe(poll);
-    const state = { ...observed.state, hashes, stalledMs, maintenance, latency, durations: {} };
+    const state = { ...observed.state, hashes, divergence, stalledMs, maintenance, latency, durations: {} };
     const named = [
       ...conditions(state),
       ...(isDefragDue(state) ? ['defragDue'] : []),

@@ -38,6 +38,8 @@ export interface ObservedState {
   /** Undefined unless the local member is a slow leader. */
   readonly transfer?: TransferFacts | undefined;
   readonly hashes: HashFacts;
+  /** Undefined while the cluster's state is unknown. */
+  readonly divergence?: DivergenceFacts | undefined;
   readonly rows: RowFacts;
   /** Undefined unless the member spec enables automatic maintenance. */
   readonly maintenance?: MaintenanceFacts | undefined;
@@ -320,6 +322,16 @@ export type HashFacts =
   | { readonly kind: 'equal'; readonly voters: number }
   /** A quorum of voters agrees on the hash. The members in `others` have a different hash. */
   | { readonly kind: 'differ'; readonly others: readonly MemberId[]; readonly agreeing: number };
+
+/** The effects of the etcd defect that `alarmSkipsPermissions` describes. */
+export interface DivergenceFacts {
+  /** True while NOSPACE is active on an affected version with authentication enabled. */
+  readonly skipsPermissions: boolean;
+  /** True from such an alarm until this member's hash has matched another's. */
+  readonly isUnverified: boolean;
+  /** Describes a proven difference between the revisions of two members. */
+  readonly revisions: string | undefined;
+}
 
 /** The causes of recent etcd exits, according to the etcd log. */
 export interface ExitFacts {

@@ -219,6 +219,7 @@ const blockers: readonly ((state: ObservedState) => Partial<ObservedState>)[] = 
   ({ policy }) => ({ policy: { ...policy, mode: 'watch' } }),
   () => ({ cluster: { kind: 'unknown', why: 'no leader', answering: 1 } }),
   () => ({ hashes: { kind: 'differ', others: [id(0)], agreeing: 2 } }),
+  () => ({ divergence: { skipsPermissions: true, isUnverified: true, revisions: 'etcd0 is ahead' } }),
   () => ({ fencedBy: 9 }),
   () => ({ isReenrolled: true, peers: [silent(0), silent(1)] }),
   () => ({ watchedMs: 0 }),

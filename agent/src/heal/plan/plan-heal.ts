@@ -17,6 +17,7 @@ import { compactHistory, disarmNoSpace, quotaFull } from './maintenance/quota-ru
 import type { ObservedState } from './observed-state.js';
 import { continueRepair } from './repair/continue-repair.js';
 import { lowDiskSpace } from './repair/disk-rules.js';
+import { membersDiverged } from './repair/divergence-rules.js';
 import { fence, operation, stopFormer } from './repair/operation-rules.js';
 import {
   adoptMember,
@@ -56,6 +57,7 @@ export const healRules: Readonly<Record<string, Rule>> = {
   foreignData,
   adoptMember,
   restoreFiles,
+  membersDiverged,
   ...Object.fromEntries(
     Object.entries(rejoinRules).map(([rule, find]): [string, Rule] => [
       rule,

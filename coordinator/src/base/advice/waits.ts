@@ -184,6 +184,14 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
     cause: "this member's keys differ from those of the other members",
     next: watch,
   },
+  membersDiverged: {
+    cause:
+      'the members have different keys, and a member that restarted during a NOSPACE alarm may be the only correct one',
+    next: () => [
+      `to keep the data of one member: ${coordinator()} snapshot save FILE --from NODE, then ${coordinator()} restore FILE`,
+      `to discard the data of the one member that differs: ${coordinator()} member replace NODE`,
+    ],
+  },
   corruptAlarm: {
     cause:
       "another member's keys differ from those of the majority; that member will be replaced automatically",

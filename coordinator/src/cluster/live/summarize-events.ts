@@ -154,6 +154,7 @@ const healingTitles: Record<WaitRule, string> = {
   rejoinRolledBack: 'The WAL has lost entries',
   rejoinRemoved: 'The member was removed',
   rejoinHashDiffers: 'The data is inconsistent',
+  membersDiverged: 'The members have different data',
   corruptAlarm: "A peer's data is inconsistent",
   replaceMember: 'Member replacement',
   startEtcd: 'etcd is down',

@@ -1,8 +1,8 @@
 /** Queries all members in parallel for database size, quota, leadership and active alarms. */
-import { connectEtcd, type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
+import { alarmSkipsPermissions, connectEtcd, type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { ClusterState, MemberState } from './plan/member-states.js';
-import { findMemberEntry } from './plan/member-states.js';
+import { findMemberEntry, hasNoSpace } from './plan/member-states.js';
 import { type AdminCredentials, viewCluster } from './probe-members.js';
 import { runningQuota } from './running-quota.js';
 
@@ -55,8 +55,12 @@ export async function observeMembers(
   const { status } = view.endpoints.find(({ name }) => name === healthy.node)!;
   if (status?.errors.length === 0 && status.raftAppliedIndex !== '0') return { members, listed, alarms: [] };
   try {
-    const alarms = await withMaintenanceClient(healthy.endpoint, credentials, (client) => client.alarms());
-    return { members, listed, alarms };
+    return await withMaintenanceClient(healthy.endpoint, credentials, async (client) => {
+      const state: ClusterState = { members, listed, alarms: await client.alarms() };
+      const isAffected =
+        hasNoSpace(state) && members.some(({ version = '' }) => alarmSkipsPermissions(version));
+      return isAffected ? { ...state, skipsPermissions: await client.isAuthEnabled() } : state;
+    });
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
     // Report the member as unhealthy because it failed to list alarms, even though it passed its health check.

@@ -1,5 +1,6 @@
 /** Checks that the members have consistent data. Runs after each restart, before the next member is restarted. */
-import type { Clock } from '@etcd-agent/platform';
+import { compareRevisions, connectReader } from '@etcd-agent/etcd';
+import { type Clock, openGrpc } from '@etcd-agent/platform';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { Failure } from '../../base/failure.js';
 import { Members } from '../../cluster/members/members.js';
@@ -9,6 +10,7 @@ import type { AdminCredentials } from '../../cluster/members/probe-members.js';
 
 /** A member that returns no hash is ignored. If it is really down, the next health check detects that. */
 const policy = { attemptsMax: 5, intervalMs: 1_000, unavailable: 'ignore' } as const;
+const callMsMax = 5_000;
 
 /**
  * After a routine restart, the hash check is skipped for databases larger than this. Hashing can delay writes by 1 to 2
@@ -26,11 +28,33 @@ export async function requireConsistentData(
   const healthy = members.filter((member) => member.healthy);
   if (healthy.length < 2 || healthy.some(({ fileBytes = 0 }) => fileBytes > bytesMax)) return;
   const mismatch = await new Members(healthy, credentials, { clock }).findMismatch(policy);
-  if (mismatch === undefined) return;
-  throw new Failure({
+  if (mismatch !== undefined) throw inconsistentData(hashDifferences(mismatch));
+}
+
+/** Throws Failure if one member has applied writes that another has rejected. Cheap at any database size. */
+export async function requireEqualRevisions(
+  { members }: ClusterState,
+  credentials: AdminCredentials,
+): Promise<void> {
+  const sources = members
+    .filter(({ healthy }) => healthy)
+    .map(({ node, endpoint }) => ({
+      node,
+      client: connectReader({ endpoint, ...credentials, deadlineMs: callMsMax }, openGrpc),
+    }));
+  try {
+    const result = await compareRevisions(sources);
+    if (result.kind === 'differ') throw inconsistentData([result.why]);
+  } finally {
+    for (const { client } of sources) client.close();
+  }
+}
+
+function inconsistentData(where: readonly string[]): Failure {
+  return new Failure({
     exit: 'refused',
     what: 'members have inconsistent data, so the rolling restart was stopped',
-    where: hashDifferences(mismatch),
+    where,
     next: `${coordinator()} status`,
   });
 }

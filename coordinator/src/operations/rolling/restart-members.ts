@@ -5,7 +5,7 @@
  * - The remaining members, one at a time, with the leader last.
  */
 
-import { effectiveQuota } from '@etcd-agent/etcd';
+import { effectiveQuota, restartDuringAlarmRisk } from '@etcd-agent/etcd';
 import { acceptsConnections, observeUntil, systemClock } from '@etcd-agent/platform';
 import { comparedBytesMax, timeText } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
@@ -26,7 +26,7 @@ import type { Operation } from '../../store/audit/operation.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { Topology } from '../../store/topology/read.js';
 import { openDependentGate } from './await-dependents.js';
-import { quickHashBytesMax, requireConsistentData } from './compare-keys.js';
+import { quickHashBytesMax, requireConsistentData, requireEqualRevisions } from './compare-keys.js';
 import {
   beginMemberUpdate,
   completeMemberUpdate,
@@ -128,6 +128,7 @@ class Rollout {
   /** The alarms that were active before the first restart. */
   private knownAlarms: readonly string[] | undefined;
   private hasWarned = false;
+  private mayDiverge = false;
 
   constructor(
     private readonly context: CommandContext,
@@ -147,8 +148,11 @@ class Rollout {
       progress.phase(`Restart ${this.order.hosts === true ? 'the host of ' : ''}${names}`, async () => {
         refuseQuota(members, this.quotaBytes, `cannot restart ${names}`);
         this.refuseNewAlarms(before);
+        this.noteDivergenceRisk(before);
         const after = await this.takeTurn(members, before);
         this.refuseNewAlarms(after);
+        this.noteDivergenceRisk(after);
+        if (this.mayDiverge) await requireEqualRevisions(after, this.stored.credentials);
         // Compare the KV hashes of large databases only during a version change, when members might interpret the data
         // differently. At other times, rely on the agents' own consistency check.
         const versions = new Set([...before.members, ...after.members].map(({ version }) => version));
@@ -245,6 +249,15 @@ class Rollout {
     for (const address of this.stored.nodeAddresses)
       if (members.some(({ node }) => node === address.name))
         await updateMemberPeerURL(state, address, this.stored.credentials);
+  }
+
+  /** The restart is not refused, because raising the quota needs it and may be the only way to end the alarm. */
+  private noteDivergenceRisk({ skipsPermissions, listed }: ClusterState): void {
+    if (this.mayDiverge || !skipsPermissions || listed.length < 2) return;
+    this.mayDiverge = true;
+    this.context.terminal.show(
+      `warning: ${restartDuringAlarmRisk} if a client sends a forbidden request; their revisions are compared after each restart`,
+    );
   }
 
   private refuseNewAlarms({ alarms, members }: ClusterState): void {

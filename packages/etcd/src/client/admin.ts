@@ -33,6 +33,8 @@ export interface EtcdAdmin {
    * whether the read was permitted.
    */
   linearizableRead(): Promise<{ readonly tookMs: number; readonly permitted: boolean }>;
+  /** Requires quorum. If authentication is enabled, etcd logs the call as a failed login. */
+  isAuthEnabled(): Promise<boolean>;
   /** Lists the active alarms of the whole cluster, as seen by this member. */
   alarms(): Promise<Alarm[]>;
   /** Clears only the given alarm. */

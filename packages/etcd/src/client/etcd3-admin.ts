@@ -6,6 +6,7 @@ import type { IMember, IRequestOp } from 'etcd3';
 import { memberIdFromUint64, uint64Of } from '../ids.js';
 import { featuresOf, parseEtcdVersion } from '../versions/versions.js';
 import { type EtcdAdmin, EtcdError, type LockOutcome, type Member } from './admin.js';
+import { probeAuth } from './auth-client.js';
 import { etcd3Transport, withEtcd3 } from './etcd3-client.js';
 import { type EtcdReader, memberCalls } from './member-reader.js';
 import { type EtcdConnection, type OpenChannel, openRpc, type Rpc } from './rpc.js';
@@ -20,6 +21,7 @@ export async function connectEtcd(connection: EtcdConnection, open?: OpenChannel
   const member = memberCalls(rpc);
   return {
     ...member,
+    isAuthEnabled: () => probeAuth(rpc),
     memberAdd: (peerURLs, role) =>
       withEtcd3(rpc, async ({ cluster }) => {
         if (role === 'learner') await assertSupportsLearners(member);

@@ -34,6 +34,19 @@ export function defragDefect(node: string, version: string): string | undefined 
     : undefined;
 }
 
+/**
+ * Whether a member stops checking permissions when NOSPACE is raised. A member that restarts or receives a snapshot
+ * during the alarm checks them again, so with authentication enabled, only the others apply a forbidden delete.
+ */
+export function alarmSkipsPermissions(version: string): boolean {
+  const parsed = parseEtcdVersion(version);
+  return parsed !== undefined && !isAtLeast(parsed, '3.5.37');
+}
+
+/** Explains `alarmSkipsPermissions` to an operator. */
+export const restartDuringAlarmRisk: string =
+  'before etcd 3.5.37, only the members that restart during a NOSPACE alarm check permissions, so the members can diverge';
+
 type Release = `${number}.${number}.${number}`;
 
 /** Defects of online defragmentation, with the first fixed release of each minor version. An agent avoids most of them. */

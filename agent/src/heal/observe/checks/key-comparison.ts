@@ -29,6 +29,8 @@ const retryMs = 60_000;
 const againMs = 5_000;
 
 export class KeyComparison {
+  /** The start time of the last comparison in which the local member matched a peer. */
+  matchedMs: number = Number.NEGATIVE_INFINITY;
   private facts: HashFacts = nothingKnown;
   /** Cache key for `facts`, derived from the active CORRUPT alarms and the local member ID. */
   private about = '';
@@ -77,9 +79,13 @@ export class KeyComparison {
         : pairToCompare(seen, statuses, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);
     if (pair !== undefined)
       void this.begin(async () => {
+        const startedMs = this.nowMs;
         const hashes = await read(pair);
         if (hashes instanceof Error) return undefined;
-        if (new Set(hashes.map(({ hash }) => hash)).size < 2) return nothingKnown;
+        if (new Set(hashes.map(({ hash }) => hash)).size < 2) {
+          this.matchedMs = startedMs;
+          return nothingKnown;
+        }
         const first = await compareAll();
         await this.host.clock.sleep(againMs);
         const second = await compareAll();

@@ -20,6 +20,8 @@ export function disarmCorrupt(observed: ObservedState): HealOutcome {
   const alarms = cluster.alarms.filter(({ type }) => type === 'CORRUPT');
   if (alarms.length === 0) return nothing;
   if (hashes.kind === 'unclear') return report('disarmCorrupt', `a CORRUPT alarm is active; ${hashes.why}`);
+  // Hashes are compared at the lowest revision, so they can match although one member has applied more.
+  if (observed.divergence?.revisions !== undefined) return nothing;
   if (hashes.kind !== 'equal' || !isFirstHealthyVoter(observed)) return nothing;
   return step(
     'disarmCorrupt',

@@ -27,6 +27,7 @@ export function maintenanceScope(observed: ObservedState): MaintenanceScope | un
   if (etcd.kind !== 'answers' || !etcd.healthy || etcd.isLearner || data.wal.kind !== 'present')
     return undefined;
   if (hasCorruptAlarm(cluster) || hashes.kind === 'differ') return undefined;
+  if (observed.divergence?.revisions !== undefined) return undefined;
   const own = facts.members.find(({ node }) => node === me.node);
   const isAlarmed = cluster.alarms.some(({ type }) => type === 'NOSPACE');
   return own && { observed, facts, cluster, own, isAlarmed };

@@ -49,3 +49,10 @@ it("an operator's request to start etcd waits until offline defragmentation has 
     waiting: [{ rule: 'defragment' }],
   });
 });
+
+it('a member is not stopped during an alarm in which only restarted members check permissions', () => {
+  const divergence = { skipsPermissions: true, isUnverified: true, revisions: undefined };
+  expect(restartObstacle(observed({ divergence }), false)).toMatch(/can diverge/);
+  const afterAlarm = { ...divergence, skipsPermissions: false };
+  expect(restartObstacle(observed({ divergence: afterAlarm }), false)).toBeUndefined();
+});

@@ -2,7 +2,7 @@
  * Decides how a member is defragmented. During an online defragmentation, the member keeps its connections open but does
  * not answer, so clients stay and their leases expire. If the member is stopped instead, they move to another one.
  */
-import { quorum } from '@etcd-agent/etcd';
+import { quorum, restartDuringAlarmRisk } from '@etcd-agent/etcd';
 import { myId } from '../conditions.js';
 import { guardQuorumWithout } from '../guards/guards.js';
 import type { ObservedState } from '../observed-state.js';
@@ -30,6 +30,7 @@ export function restartObstacle(observed: ObservedState, hasPendingChanges: bool
   const { me, service, data, files, journal } = observed;
   if (journal !== undefined || me.underOperation !== undefined || me.unwantedBy !== undefined)
     return 'a repair, restore or removal is in progress';
+  if (observed.divergence?.skipsPermissions) return restartDuringAlarmRisk;
   if (service.kind !== 'active') return `the etcd service is ${service.kind}`;
   if (data.wal.kind !== 'present') return 'its WAL cannot be read';
   if (hasPendingChanges || files.kind !== 'intact') return 'a restart would activate pending changes';

@@ -217,6 +217,13 @@ describe('a hash mismatch without an alarm', () => {
     waits(differing([1]), /corruptAlarm: the data on .*1 differ/);
   });
 
+  it('is only reported after an alarm during which etcd did not check permissions', () => {
+    const divergence = { skipsPermissions: false, isUnverified: true, revisions: undefined };
+    waits(differing([2], { divergence }), /membersDiverged: the data on .*2 differs/);
+    const verified = { ...divergence, isUnverified: false };
+    expect(stepOf(differing([2], { divergence: verified }))).toMatchObject({ kind: 'beginRepair' });
+  });
+
   it('is not repaired if the other voters lack quorum or the member could not be added again', () => {
     waits(differing([2], { cluster: cluster([0, 1, 2], [0, 2]) }), /quorum: 1 of 3/);
     const five = cluster([0, 1, 2, 3, 4], [0, 1, 2, 3]);

@@ -16,6 +16,7 @@ import {
 import { countsWithout, ownEntry } from '../guards/guards.js';
 import type { ObservedState } from '../observed-state.js';
 import { block, type HealOutcome, nothing, report, step } from '../step.js';
+import { undecidedDifference } from './divergence-rules.js';
 
 export interface RejoinEvidence {
   readonly kind: 'evidence';
@@ -285,6 +286,7 @@ function isDropped({ me, cluster, peers }: ObservedState): boolean {
  */
 function rejoinHashDiffers(observed: ObservedState): RejoinFinding {
   const { hashes, durations, policy, cluster } = observed;
+  if (undecidedDifference(observed) !== undefined) return nothing;
   const alarmed = hasCorruptAlarm(cluster);
   // Report a mismatch even though the comparison of all voters was inconclusive. Without an alarm, all voters are
   // compared only after two members have been found to differ.

@@ -34,6 +34,8 @@ export interface ClusterState {
   /** etcd's member list. */
   readonly listed: readonly Member[];
   readonly alarms: readonly Alarm[];
+  /** True while NOSPACE is active with authentication enabled, and `alarmSkipsPermissions` applies to a member. */
+  readonly skipsPermissions?: boolean;
 }
 
 export function memberSizes(members: readonly MemberState[]) {

@@ -33,14 +33,14 @@ export function blockers({ members, listed, alarms }: ClusterState): string[] {
  * are down. Also omits their member list entries, even for members that never started.
  */
 export function withoutNodes(
-  { members, listed, alarms }: ClusterState,
+  { members, listed, ...rest }: ClusterState,
   nodes: readonly string[],
 ): ClusterState {
   const gone = members.filter(({ node }) => nodes.includes(node)).map(({ memberId }) => memberId);
   return {
     members: members.filter(({ node }) => !nodes.includes(node)),
     listed: listed.filter(({ id }) => !gone.includes(id)),
-    alarms,
+    ...rest,
   };
 }
 

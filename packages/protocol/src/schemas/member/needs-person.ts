@@ -24,6 +24,7 @@ const byRule: Readonly<Record<WaitRule, boolean>> = {
   foreignData: true,
   adoptMember: true,
   restoreFiles: true,
+  membersDiverged: true,
   rejoinFormer: false,
   rejoinMisled: false,
   rejoinReplaced: true,

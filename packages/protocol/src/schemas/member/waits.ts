@@ -18,6 +18,7 @@ export const waitRules = [
   'foreignData',
   'adoptMember',
   'restoreFiles',
+  'membersDiverged',
   'rejoinFormer',
   'rejoinMisled',
   'rejoinReplaced',

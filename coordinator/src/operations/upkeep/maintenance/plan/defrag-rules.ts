@@ -1,5 +1,11 @@
 /** Safety checks for defragmentation, in addition to the general checks for taking a member out of service. */
-import { defragBytesNeeded, defragDefect, onlineDefragRisks, quorum } from '@etcd-agent/etcd';
+import {
+  defragBytesNeeded,
+  defragDefect,
+  onlineDefragRisks,
+  quorum,
+  restartDuringAlarmRisk,
+} from '@etcd-agent/etcd';
 import { sizeText } from '@etcd-agent/protocol';
 import type { ClusterState, MemberState } from '../../../../cluster/members/plan/member-states.js';
 
@@ -25,10 +31,11 @@ export function freeSpaceBlocker(member: MemberState, freeBytes: number): string
  * @param agents the nodes whose agents respond
  */
 export function stopObstacle(
-  { members, listed }: ClusterState,
+  { members, listed, skipsPermissions }: ClusterState,
   member: MemberState,
   agents: readonly string[],
 ): string | undefined {
+  if (skipsPermissions) return restartDuringAlarmRisk;
   const voters = listed.filter(({ role }) => role === 'voter');
   const healthy = members.filter((each) => each.healthy && voters.some(({ id }) => id === each.memberId));
   if (healthy.filter(({ node }) => node !== member.node).length < quorum(voters.length))
