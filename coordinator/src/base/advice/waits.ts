@@ -35,6 +35,13 @@ const onItsHost = (command: string | ((dataDir: string) => string)) => (about: A
 const etcdSays = ({ node, evidence }: AdviceContext) =>
   `check the etcd log on ${node}: ${evidence?.log ?? 'journalctl -u etcd -n 50'}`;
 const dirOf = ({ dataDir = '/var/lib/etcd' }: AdviceContext) => shellWord(dataDir);
+/** The directories above the data directory, except for system directories that every user can enter. */
+function parentsOf({ dataDir = '/var/lib/etcd' }: AdviceContext): string {
+  const names = dataDir.split('/').filter(Boolean);
+  const parents = names.map((_, depth) => `/${names.slice(0, depth).join('/')}`);
+  const specific = parents.filter((path) => !['/', '/var', '/var/lib'].includes(path));
+  return (specific.length > 0 ? specific : parents.slice(-1)).map((path) => shellWord(path)).join(' ');
+}
 const movedAway = (about: AdviceContext) => `on ${about.node}: mv ${dirOf(about)} ${dirOf(about)}.old`;
 const applied = (change: string) => `${change} in the topology, then ${applyCommand()}`;
 const newCertificates = () => [`${coordinator()} bootstrap   # issues new certificates, and keeps the data`];
@@ -488,7 +495,8 @@ export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
     cause:
       'the etcd user cannot write to the data directory; file ownership, permissions or attributes have changed',
     next: (about) => [
-      `check ownership and attributes on ${about.node}: ls -la ${dirOf(about)}; lsattr -d ${dirOf(about)}`,
+      `check ownership and attributes on ${about.node}: namei -l ${dirOf(about)}; ls -la ${dirOf(about)}; lsattr -d ${dirOf(about)}`,
+      `if etcd cannot enter a parent directory, on ${about.node}: chmod o+x ${parentsOf(about)}`,
       `if root owns the files, on ${about.node}: chown -R etcd: ${dirOf(about)}`,
       `if lsattr shows the immutable flag (i), on ${about.node}: chattr -R -i ${dirOf(about)}`,
     ],

@@ -3,8 +3,8 @@
  * checks of start-condition.ts. Unit conditions are not enough: they cannot verify a WAL, and a start that they skip
  * counts as a success. unit-file.ts defines when each command runs.
  *
- * The script must work while the agent is broken, so it needs only a POSIX shell, coreutils and grep, and writes only to
- * the run directory. Paths are single-quoted, so the caller must reject quotes.
+ * The script must work while the agent is broken, so it needs only a POSIX shell, coreutils and grep, and writes files only
+ * to the run directory. Paths are single-quoted, so the caller must reject quotes.
  */
 import { agentGraceSeconds, agentSilenceSeconds, bootFiles } from '../services/boot-files.js';
 import { startBlockedFile } from '../services/start-condition.js';
@@ -25,6 +25,8 @@ export type StartCommand = 'wait' | 'check' | 'check-data' | 'record' | 'fallbac
 
 /** The paths that the script uses. An empty path disables the checks that need it. */
 export interface ScriptPaths {
+  /** The account that runs etcd, or empty for root. */
+  readonly user: string;
   readonly dataDir: string;
   readonly walDir: string;
   readonly binary: string;
@@ -44,6 +46,7 @@ function variables(paths: ScriptPaths): string {
   const { mark, suspended } = stopFiles(paths.diskVerifiedFile);
   const { firstAttempt, verdict, unverified } = bootFiles(paths.diskVerifiedFile);
   const values = {
+    etcd_user: paths.user,
     data_dir: paths.dataDir,
     wal_dir: paths.walDir,
     binary: paths.binary,
@@ -279,6 +282,20 @@ require_verified() {
     rm -f "$suspended" "$stop_mark" "$blocked"
 }
 
+# Every upgrade of Debian's package sets /var/lib/etcd to mode 0700 and assumes that etcd owns it. If root does, as on a
+# new file system, etcd is locked out of its data.
+reclaim_package_home() {
+    home=/var/lib/etcd
+    test -n "$etcd_user" && test "$etcd_user" != root && test -d "$home" || return 0
+    test "$(stat -Lc %u:%a "$home")" = 0:700 || return 0
+    case "$data_dir" in
+    "$home"/*) ;;
+    *) case "$(realpath -m "$data_dir")" in "$(realpath "$home")"/*) ;; *) return 0 ;; esac ;;
+    esac
+    echo "user $etcd_user cannot enter $home: changing its owner from root to $etcd_user"
+    chown "$etcd_user" "$home"
+}
+
 # If the write fails, the previous record is stale and must be removed.
 record_start() {
     configuration >"$started_with.new" && mv "$started_with.new" "$started_with" || rm -f "$started_with"
@@ -289,6 +306,7 @@ run_cleared_checks() {
     systemctl show -p ExecStartPre etcd.service | grep -qF "$0" && return
     trap 'rm -f "$blocked"; exit 1' TERM
     (obtain_verification) && (require_verified) || exit 255
+    reclaim_package_home
     test -z "$started_with" || record_start
 }
 `;
@@ -322,7 +340,7 @@ after_stop() {
 const commands: Readonly<Record<StartCommand, string>> = {
   wait: 'obtain_verification',
   check: 'require_verified',
-  'check-data': 'require_data; rm -f "$blocked"',
+  'check-data': 'require_data; reclaim_package_home; rm -f "$blocked"',
   record: 'record_start',
   fallback: 'run_cleared_checks',
   stopping: 'before_stop',

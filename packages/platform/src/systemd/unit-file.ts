@@ -123,6 +123,7 @@ export function renderScript(unit: EtcdUnit): string {
   const optionalPath = (name: string, value: string | undefined): string =>
     value === undefined ? '' : plainPath(name, value);
   const script = renderStartScript({
+    user: unit.user === undefined ? '' : account('user', unit.user),
     dataDir: plainPath('dataDir', unit.dataDir),
     walDir: plainPath('walDir', walDirectory(unit)),
     binary: plainPath('binary', unit.binary),
