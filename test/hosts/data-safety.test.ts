@@ -197,6 +197,8 @@ function defineTests(lab: Lab): void {
       etcd1.write(tool, `#!/bin/sh\n${wait}\nexec ${tool}.real "$@"\n`);
       await etcd1.must('sh', '-c', `chmod 755 ${tool} && touch ${hold} && sync`);
 
+      // While a unit with BindsTo= is running, the member is defragmented online.
+      await etcd1.must('systemctl', 'stop', 'lab-bound.service');
       const interrupted = lab.coordinator(['defrag', etcd1.name]);
       const held = `${dataDir}/member/defrag.tmp/held`;
       await until('the tool runs', partMsMax, async () =>
