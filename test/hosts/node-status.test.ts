@@ -117,13 +117,15 @@ function defineTests(lab: Lab): void {
     const status = await nodeStatus(etcd1, /^problem +the agent has lost its member configuration/m);
     expect(row(status, 'next')).toContain('coordinator apply');
     await unitStatus(etcd1, /etcd starts without the verification/);
-    await matching(/^firing: .*etcd1 is down/m, async () => alerts.join('\n'));
+    const lastAlert = async () => alerts.findLast((alert) => alert.includes('etcd1')) ?? '';
+    await matching(/^firing: .*etcd1 is (down|unreachable)/, lastAlert);
     const { stdout, stderr } = await lab.coordinator(['status']);
     const advice = /coordinator (?:--state \S+ )?(apply[^#\n]*)/.exec(stdout + stderr);
     expect(advice, stdout + stderr).not.toBeNull();
     const words = advice![1]!.trim().replace('FILE', topologyFile).split(' ');
     expect(await lab.coordinator([...words, '--yes'])).toMatchObject({ code: 0 });
     await expectSameMembers();
+    await matching(/^resolved: /, lastAlert);
   });
 
   test('apply --converge also sends a lost member spec again', async () => {

@@ -44,7 +44,7 @@ export async function observeStatus(
   state: StoredState,
   environment: ConfigSources['environment'],
 ): Promise<StatusFacts> {
-  const { agentPid, identity, token, spec, dataDir } = state;
+  const { identity, token, spec, dataDir } = state;
   const files = linuxFiles;
   const paths = pathsOf(config);
   const host: Host = { config, files, paths, services: { kind: serviceManagerOf(config) } };
@@ -58,6 +58,7 @@ export async function observeStatus(
     files.exists(bootFiles(paths.diskVerified).unverified).catch(() => false),
     credentials && observeEtcdctl(host, credentials, spec?.etcd.version, environment),
   ]);
+  const agentPid = state.agentPid ?? (await confirmAgentPid(host, activity?.pid));
   return {
     hostname: hostname(),
     now: new Date(),
@@ -87,6 +88,16 @@ export async function observeStatus(
         : []),
     ],
   };
+}
+
+/**
+ * Returns `pid` if it is the main process of the agent's unit. In a container, the unit's sandbox can have another boot
+ * ID than a login shell, so the lock of a running agent looks stale.
+ */
+async function confirmAgentPid({ services }: Host, pid: number | undefined): Promise<number | undefined> {
+  if (services.kind !== 'systemd' || pid === undefined) return undefined;
+  const unit = await systemdServices({ name: 'etcd-agent.service' }).observe();
+  return 'pid' in unit && unit.pid === pid ? pid : undefined;
 }
 
 /** Does not open the process supervisor, which would restart etcd. */
