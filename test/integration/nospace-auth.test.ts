@@ -58,24 +58,40 @@ test('during the alarm, neither automatic maintenance nor coordinator defrag res
   expect(cluster.etcdPids()).toEqual(pids);
 }, 300_000);
 
-test('after a restart, a forbidden delete is reported, and the correct member is replaced only on request', async () => {
-  const [first, second, restarted] = cluster.nodes as [Node, Node, Node];
+/** Leaves the key on the last member only, and waits until every agent has reported that. */
+async function diverge(): Promise<void> {
+  const marks = cluster.nodes.map((node) => eventsOf(node).length);
   await pauseAndFill();
-  expectExit(await cluster.coordinator(['restart', restarted.name, '--yes']), 0, 'can diverge');
-  expectExit(await cluster.etcdctl(['--user', 'app:secret', 'del', '/protected'], [first]), 0);
-  const hasReported = (node: Node) => eventsOf(node).includes('membersDiverged');
+  expectExit(await cluster.coordinator(['restart', 'etcd2', '--yes']), 0, 'can diverge');
+  const forbidden = ['--user', 'app:secret', 'del', '/protected'];
+  expectExit(await cluster.etcdctl(forbidden, cluster.nodes.slice(0, 1)), 0);
+  const hasReported = (node: Node, at: number) => eventsOf(node).includes('membersDiverged', marks[at]);
   await waitFor('the reports', () => cluster.nodes.every(hasReported), waitMs, 200);
   await cluster.must(['heal', 'resume']);
-  const status = await cluster.coordinator(['status']);
-  expect(status.stdout + status.stderr).toContain('to keep the data of one member');
-  const refused = await cluster.coordinator(['restart', second.name, '--yes']);
-  expectExit(refused, 6, `has applied writes that ${restarted.name} has not`);
-  expect(await Promise.all(cluster.nodes.map(hasKey))).toEqual([false, false, true]);
+}
 
-  await cluster.must(['snapshot', 'save', join(cluster.dir, 'correct.db'), '--from', restarted.name]);
-  await cluster.must(['member', 'replace', restarted.name, '--yes']);
+async function waitUntilResolved(): Promise<void> {
   const isResolved = async () =>
     !(await cluster.coordinator(['status', '-o', 'json'])).stdout.includes('membersDiverged');
   await waitFor('the end of the reports', isResolved, waitMs, 1_000);
-  expect(await hasKey(restarted)).toBe(false);
+}
+
+test('after a restart, a forbidden delete is reported, and the correct member is replaced only on request', async () => {
+  await diverge();
+  const status = await cluster.coordinator(['status']);
+  expect(status.stdout + status.stderr).toContain('to keep the data of one member');
+  const refused = await cluster.coordinator(['restart', 'etcd1', '--yes']);
+  expectExit(refused, 6, 'has applied writes that etcd2 has not');
+  expect(await Promise.all(cluster.nodes.map(hasKey))).toEqual([false, false, true]);
+
+  await cluster.must(['snapshot', 'save', join(cluster.dir, 'correct.db'), '--from', 'etcd2']);
+  await cluster.must(['member', 'replace', 'etcd2', '--yes']);
+  await waitUntilResolved();
+  expect(await hasKey(cluster.nodes[2]!)).toBe(false);
+}, 300_000);
+
+test("with a larger quota, the correct member's snapshot brings the key back on every member", async () => {
+  await cluster.must(['quota', 'set', '64MiB', '--yes']);
+  await cluster.must(['restore', join(cluster.dir, 'correct.db'), '--yes', '--confirm', cluster.name]);
+  expect(await Promise.all(cluster.nodes.map(hasKey))).toEqual([true, true, true]);
 }, 300_000);
