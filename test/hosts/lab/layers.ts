@@ -60,7 +60,7 @@ const layers: Readonly<Record<LayerName, () => Promise<Layer>>> = {
   },
   dnf: async () => ofPackages('dnf', ['rpm', 'dnf', 'createrepo-c']),
   patroni: async () =>
-    ofPackages('patroni', ['patroni', 'postgresql'], (root) => {
+    ofPackages('patroni', ['patroni', 'python3-etcd', 'postgresql'], (root) => {
       const settings = join(root, 'etc', 'postgresql-common');
       mkdirSync(settings, { recursive: true });
       // Patroni creates its own cluster.
