@@ -126,9 +126,10 @@ export function stateFromProperties(
   }
 }
 
-/** Whether the unit is running its pre-start checks, or may have failed in one of them. */
+/** Whether the unit is running its pre-start checks, or may have failed in one of them, which also runs `ExecStopPost=`. */
 export function mayBeBlocked(shown: ShownProperties): boolean {
-  return isInStartChecks(shown) || shown.get('ActiveState') === 'failed';
+  const isOver = ['failed', 'deactivating'].includes(shown.get('ActiveState') ?? '');
+  return isInStartChecks(shown) || (isOver && !(Number(shown.get('MainPID')) > 0));
 }
 
 /** Whether a start that an operator, another unit or the boot requested is in its pre-start checks. */
