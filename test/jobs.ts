@@ -55,6 +55,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/hosts/lost-coordinator.test.ts': 210,
   'test/hosts/names.test.ts': 230,
   'test/hosts/node-status.test.ts': 240,
+  'test/hosts/ownership.test.ts': 120,
   'test/hosts/packages.test.ts': 250,
   'test/hosts/patroni.test.ts': 200,
   'test/hosts/readme.test.ts': 410,

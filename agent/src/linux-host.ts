@@ -26,6 +26,7 @@ import {
   pressure,
   resolveName,
   type ServiceManager,
+  setSymlinkGuard,
   systemClock,
   systemdServices,
 } from '@etcd-agent/platform';
@@ -52,6 +53,7 @@ export interface LinuxHost extends AgentHost {
 /** Locks the state directory and creates the Linux host adapters. Throws LockedError if another agent holds the lock. */
 export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
   const paths = pathsOf(config);
+  guardSymlinks(config);
   const store = new Store(linuxFiles, paths);
   await store.prepare();
   const { value: lock, spent } = await withReserve(linuxFiles, paths.reserve, () =>
@@ -92,6 +94,18 @@ export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
     managed,
     keepsForeignCopy: (path) => managed.lastWritten(path) !== undefined,
   };
+}
+
+/** The guard is needed only if the agent has privileges that etcd lacks. */
+function guardSymlinks({ etcdUser, stateDir, runDir }: AgentConfig): void {
+  if (process.platform !== 'linux' || process.getuid?.() !== 0 || etcdUser === '') return;
+  setSymlinkGuard({
+    trustedDirectories: [stateDir, runDir],
+    async etcdUid() {
+      const account = await linuxAccounts.lookupAccount(etcdUser);
+      return account.kind === 'missing' ? undefined : account.uid;
+    },
+  });
 }
 
 /** Returns the host adapters that do not depend on the agent's configuration or state. */

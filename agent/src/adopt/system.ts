@@ -6,6 +6,7 @@ import {
   reloadSystemd,
   type ServiceManager,
   systemdServices,
+  withSafeTarget,
 } from '@etcd-agent/platform';
 import type { AgentHost } from '../host/agent-host.js';
 
@@ -30,7 +31,7 @@ export function linuxAdoptionSystem({ services }: Pick<AgentHost, 'services'>): 
     reload: isSystemd ? reloadSystemd : async () => {},
     isRunning: async (pid) => (await processIdentity(pid)).kind === 'running',
     async chown(path, { uid, gid }) {
-      const handle = await open(path, 'r');
+      const handle = await withSafeTarget(path, (target) => open(target, 'r'));
       try {
         await handle.chown(uid, gid);
         await handle.sync();

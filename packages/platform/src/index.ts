@@ -6,6 +6,7 @@ export { linuxFiles } from './files/linux-files.js';
 export { type FileSystemView, fileSystemOf } from './files/mounts.js';
 export { PartialFile } from './files/partial-file.js';
 export { modifiedAt } from './files/path-status.js';
+export { isSafeLinkTarget, setSymlinkGuard, withSafeEntry, withSafeTarget } from './files/symlink-guard.js';
 export { createUnnamedFile } from './files/temporary-file.js';
 export { openGrpc } from './grpc/grpc-calls.js';
 export { type GrpcCall, grpcStream } from './grpc/grpc-stream.js';

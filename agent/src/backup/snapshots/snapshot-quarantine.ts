@@ -9,7 +9,7 @@ import { constants } from 'node:fs';
 import { cp, open } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { isWalSegment, WalTailReader } from '@etcd-agent/etcd';
-import type { Files } from '@etcd-agent/platform';
+import { type Files, withSafeTarget } from '@etcd-agent/platform';
 import { Fault, type StoredSnapshot, sizeText } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { launcherOf } from '../../host/launcher.js';
@@ -84,7 +84,8 @@ export function copyMember(from: string, to: string): Promise<void> {
   // Use reflinks if the file system supports them.
   const mode = constants.COPYFILE_FICLONE;
   // This link leads to the same WAL, or back to the directory that is being copied.
-  const filter = (path: string) => basename(path) !== walParentName;
+  const filter = async (path: string): Promise<boolean> =>
+    basename(path) !== walParentName && (await withSafeTarget(path, async () => true));
   return cp(join(from, 'member'), join(to, 'member'), { recursive: true, dereference: true, mode, filter });
 }
 

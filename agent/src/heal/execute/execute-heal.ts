@@ -12,7 +12,7 @@ import type { HealStore } from '../../host/state/memory.js';
 import { installConf, installPems } from '../../member/config/etcd-files.js';
 import { quarantineDataDir, readWal, recordDataDir } from '../../member/data/data-dir.js';
 import { rememberFileSystems, requireWalDisk } from '../../member/data/file-systems.js';
-import { linkExistingWal, linkNewWal, walHomeOf } from '../../member/data/wal-links.js';
+import { linkExistingWal, linkNewWal, modifiableWalHome, walPathOf } from '../../member/data/wal-links.js';
 import { etcdUnit } from '../../member/service/etcd-unit.js';
 import { etcdFileOwner, markDiskVerified, waitForStartJob } from '../../member/service/start-etcd.js';
 import { gracefulStopMsMax } from '../../member/service/stop-deadlines.js';
@@ -194,7 +194,7 @@ export const healExecutors: Executors = {
     act.stillFresh();
     // Delete the WAL last, because it identifies the member that owns the data.
     await files.removeTree(join(member, 'snap'));
-    const walHome = await walHomeOf(files, spec.etcd.dataDir);
+    const walHome = await modifiableWalHome(files, walPathOf(spec.etcd.dataDir));
     if (walHome !== undefined) await files.removeTree(walHome);
     await files.removeTree(member);
   },

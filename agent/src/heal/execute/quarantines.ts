@@ -9,7 +9,13 @@ import type { Files } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { HealStore } from '../../host/state/memory.js';
-import { isWalHome, usedBytesWithWal, walHomeOf } from '../../member/data/wal-links.js';
+import {
+  isWalHome,
+  modifiableWalHome,
+  usedBytesWithWal,
+  walHomeOf,
+  walPathOf,
+} from '../../member/data/wal-links.js';
 
 export async function pruneQuarantines(
   { files, clock, log }: Pick<AgentHost, 'files' | 'clock' | 'log'>,
@@ -35,7 +41,7 @@ export async function pruneQuarantines(
     .reverse()) {
     const old = clock.now().getTime() - endedMs > healing.quarantineMs;
     if (old || keptBytes + bytes > healing.quarantineBytesMax) {
-      const wal = await walHomeOf(files, path);
+      const wal = await modifiableWalHome(files, walPathOf(path));
       if (wal !== undefined && wal !== liveWal) await files.removeTree(wal);
       await files.removeTree(path);
       log.info(

@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { Fault, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { HealMemory } from '../../host/state/memory.js';
-import { type MemberDirectories, walHomeOf } from './wal-links.js';
+import { type MemberDirectories, modifiableWalHome, walPathOf } from './wal-links.js';
 
 /** Compares the file systems with the recorded ones. An unmounted `walDir` always counts as `other`. */
 export async function compareFileSystems(
@@ -27,7 +27,8 @@ export async function rememberFileSystems(
   { machine, files, heal }: Pick<AgentHost, 'machine' | 'files' | 'heal'>,
   { dataDir, walDir }: MemberDirectories,
 ): Promise<NonNullable<HealMemory['fileSystem']>> {
-  const home = await walHomeOf(files, dataDir);
+  // A repair quarantines the recorded home, which is later deleted.
+  const home = await modifiableWalHome(files, walPathOf(dataDir));
   const path = home !== undefined && (await files.exists(home)) ? home : walDir;
   const fileSystem = {
     dataDir,

@@ -3,14 +3,20 @@
  * The copy is staged as `member/wal.next`. The original becomes `member/wal.previous`, and is deleted only after the
  * copy has been synced and has replaced it.
  */
-import { copyFile } from 'node:fs/promises';
+import { constants, copyFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isWalSegment } from '@etcd-agent/etcd';
-import { chownAndSyncTree, type Files, type Owner } from '@etcd-agent/platform';
+import {
+  chownAndSyncTree,
+  type Files,
+  type Owner,
+  withSafeEntry,
+  withSafeTarget,
+} from '@etcd-agent/platform';
 import type { AgentHost } from '../../host/agent-host.js';
 import {
-  linkedWalHome,
   type MemberDirectories,
+  modifiableWalHome,
   newWalHome,
   walHomeOf,
   walParentName,
@@ -48,7 +54,7 @@ export async function moveWal(
     }
     await files.makeDirectory(copy, { mode: 0o700 });
     for (const name of (await files.list(wal)).filter(isWalSegment))
-      await copyFile(join(wal, name), join(copy, name));
+      await copySegment(join(wal, name), join(copy, name));
     await chownAndSyncTree(home ?? copy, owner);
     await files.writeLink(join(dirname(wal), walParentName), '.');
     await files.move(wal, previous);
@@ -64,11 +70,18 @@ export async function cleanUpWalMove(files: Files, dataDir: string): Promise<voi
   if ((await files.exists(previous)) && !(await files.exists(wal))) await files.move(previous, wal);
   for (const unused of [next, previous]) {
     if (!(await files.exists(unused))) continue;
-    const home = await linkedWalHome(files, unused);
+    const home = await modifiableWalHome(files, unused);
     // An interrupted rename of a symlink leaves both names, so this link can point to the live WAL.
     if (home !== undefined && home !== (await walHomeOf(files, dataDir))) await files.removeTree(home);
     await files.removeTree(unused);
   }
+}
+
+/** The etcd user receives the copy, so the source must not be a symlink to another user's file. */
+function copySegment(from: string, to: string): Promise<void> {
+  return withSafeTarget(from, (source) =>
+    withSafeEntry(to, (copy) => copyFile(source, copy, constants.COPYFILE_EXCL)),
+  );
 }
 
 function pathsOf(dataDir: string) {

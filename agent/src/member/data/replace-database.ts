@@ -14,6 +14,8 @@ import {
   linuxFiles,
   runTemporary,
   syncDirectory,
+  withSafeEntry,
+  withSafeTarget,
 } from '@etcd-agent/platform';
 import type { DatabaseFile } from '../../host/agent-host.js';
 import { launcherOf } from '../../host/launcher.js';
@@ -34,7 +36,7 @@ export const linuxDatabaseFile: DatabaseFile = {
 
   async stage(dataDir) {
     await linuxFiles.removeTree(stagingOf(dataDir));
-    await mkdir(stagingOf(dataDir), 0o700);
+    await withSafeEntry(stagingOf(dataDir), (entry) => mkdir(entry, 0o700));
     await syncDirectory(dirname(stagingOf(dataDir)));
   },
 
@@ -48,8 +50,9 @@ export const linuxDatabaseFile: DatabaseFile = {
     const [path, copy] = [databaseOf(dataDir), databaseOf(stagingOf(dataDir))];
     const original = await lstat(path);
     // These calls are not recursive, so that they cannot recreate a data directory that has been moved aside.
-    for (const directory of [dirname(dirname(copy)), dirname(copy)]) await mkdir(directory);
-    await link(path, copy);
+    for (const directory of [dirname(dirname(copy)), dirname(copy)])
+      await withSafeEntry(directory, (entry) => mkdir(entry));
+    await withSafeEntry(path, (from) => withSafeEntry(copy, (to) => link(from, to)));
     const result = await runTemporary(await launcherOf(host), {
       ...limits,
       binary: tool,
@@ -59,13 +62,13 @@ export const linuxDatabaseFile: DatabaseFile = {
     });
     if (result.kind !== 'exited' || result.code !== 0) throw new Error(describeResult(tool, result));
     const { mtimeMs } = await lstat(path);
-    await chmod(copy, original.mode & 0o777);
+    await withSafeTarget(copy, (target) => chmod(target, original.mode & 0o777));
     await chownAndSyncTree(copy, { uid: original.uid, gid: original.gid });
     return async () => {
       const current = await lstat(path);
       if (current.ino !== original.ino || current.mtimeMs !== mtimeMs)
         throw new Error(`${path} changed during the defragmentation and was not replaced`);
-      await rename(copy, path);
+      await withSafeEntry(copy, (from) => withSafeEntry(path, (to) => rename(from, to)));
       await syncDirectory(dirname(path));
     };
   },

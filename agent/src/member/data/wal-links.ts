@@ -12,7 +12,7 @@
  * ETCD_WAL_DIR is `member/wal-parent/wal`.
  */
 import { basename, dirname, join } from 'node:path';
-import type { Files, Owner } from '@etcd-agent/platform';
+import { type Files, isSafeLinkTarget, type Owner } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 
@@ -46,6 +46,12 @@ export async function linkedWalHome(files: Files, link: string): Promise<string 
     : undefined;
 }
 
+/** Like `linkedWalHome`, for deleting a home or changing its owner. Ignores the etcd user's link to another user's home. */
+export async function modifiableWalHome(files: Files, link: string): Promise<string | undefined> {
+  const home = await linkedWalHome(files, link);
+  return home !== undefined && (await isSafeLinkTarget(link, home)) ? home : undefined;
+}
+
 /** Returns the WAL home of a live or quarantined data directory, if it has one. */
 export function walHomeOf(files: Files, dataDir: string): Promise<string | undefined> {
   return linkedWalHome(files, walPathOf(dataDir));
@@ -69,7 +75,8 @@ export async function linkNewWal(
     if (linked !== undefined) await files.remove(walPathOf(dataDir));
     return;
   }
-  const home = linked !== undefined && dirname(linked) === walDir ? linked : newWalHome(host, walDir);
+  const reusable = await modifiableWalHome(files, walPathOf(dataDir));
+  const home = reusable !== undefined && dirname(reusable) === walDir ? reusable : newWalHome(host, walDir);
   const options = { mode: 0o700, ...(owner && { owner }) };
   await files.makeDirectory(join(dataDir, 'member'), options);
   await files.writeLink(walPathOf(dataDir), join(home, 'wal'));

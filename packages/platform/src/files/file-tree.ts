@@ -8,6 +8,7 @@ import { lstat, open, readdir, realpath, rmdir, unlink } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path';
 import { errnoOf, FileError, missingAsUndefined } from './file-error.js';
 import { isWithin, readMounts } from './mounts.js';
+import { withSafeEntry } from './symlink-guard.js';
 
 /** lstat reports `blocks` in 512-byte units on every file system. */
 const blockBytes = 512;
@@ -38,7 +39,7 @@ export async function removeTree(path: string): Promise<void> {
   if (mount !== undefined) {
     throw new FileError('remove', path, 'EBUSY', `${mount.mountPoint} is a mount point`);
   }
-  await removeEntry(place);
+  await withSafeEntry(resolve(path), removeEntry);
   const parent = await open(dirname(place), constants.O_RDONLY | constants.O_DIRECTORY);
   try {
     await parent.sync();

@@ -1,6 +1,7 @@
 /**
  * The Linux implementation of the `Files` interface. For crash safety, a method that modifies a file syncs both the
- * file and its parent directory before it returns. Do not reorder the system calls.
+ * file and its parent directory before it returns. Do not reorder the system calls. Every change goes through
+ * symlink-guard.ts.
  */
 import { constants, lstat as lstatCallback, type Stats } from 'node:fs';
 import {
@@ -26,11 +27,13 @@ import { syncDirectory } from './fsync.js';
 import { measureFsync } from './fsync-latency.js';
 import { nearestExisting } from './path-status.js';
 import { readInto } from './read-into.js';
+import { withSafeEntry, withSafeTarget } from './symlink-guard.js';
 import { removeStaleTemporaries, temporaryPath } from './temporary-file.js';
 
 /** Default size limit for `readText`. The configuration and PEM files that we read are far smaller. */
 const readBytesMaxDefault = 16 * 1024 * 1024;
 const permissionBits = 0o7777;
+const appendFlags = constants.O_RDWR | constants.O_APPEND | constants.O_CREAT | constants.O_NOFOLLOW;
 
 export const linuxFiles: Files = {
   readText: (path, bytesMax = readBytesMaxDefault) =>
@@ -61,8 +64,8 @@ export const linuxFiles: Files = {
         throw error;
       }),
     ),
-  writeLink: (path, target) =>
-    asFileError('create the symlink', path, async () => {
+  writeLink: (named, target) =>
+    changeEntry('create the symlink', named, async (path) => {
       const temporary = temporaryPath(path);
       await symlink(target, temporary);
       await rename(temporary, path).catch(async (error: unknown) => {
@@ -78,7 +81,7 @@ export const linuxFiles: Files = {
   remove: (path) =>
     asFileError('remove', path, async () => {
       try {
-        await unlink(path);
+        await withSafeEntry(path, unlink);
       } catch (error) {
         if (errnoOf(error) === 'ENOENT') {
           return;
@@ -101,6 +104,14 @@ export const linuxFiles: Files = {
       measureFsync(await nearestExisting(directory)),
     ),
 };
+
+function changeEntry(
+  operation: string,
+  path: string,
+  change: (safePath: string) => Promise<void>,
+): Promise<void> {
+  return asFileError(operation, path, () => withSafeEntry(path, change));
+}
 
 async function statusOf(path: string): Promise<FileStatus> {
   return asFileError('access', path, async (): Promise<FileStatus> => {
@@ -134,7 +145,7 @@ async function makeDirectory(path: string, options: WriteOptions): Promise<{ cre
     if ((await entryAt(parent)) === undefined) {
       await makeDirectory(parent, { mode: 0o755 });
     }
-    const created = await mkdir(path, 0o700).then(
+    const created = await withSafeEntry(path, (entry) => mkdir(entry, 0o700)).then(
       () => true,
       (error: unknown) => {
         if (errnoOf(error) === 'EEXIST') {
@@ -143,7 +154,9 @@ async function makeDirectory(path: string, options: WriteOptions): Promise<{ cre
         throw error;
       },
     );
-    const handle = await open(path, constants.O_RDONLY | constants.O_DIRECTORY);
+    const handle = await withSafeTarget(path, (target) =>
+      open(target, constants.O_RDONLY | constants.O_DIRECTORY),
+    );
     try {
       await giveTo(handle, options);
       await handle.sync();
@@ -158,11 +171,11 @@ async function makeDirectory(path: string, options: WriteOptions): Promise<{ cre
 }
 
 async function writeAtomic(
-  path: string,
+  named: string,
   data: string | Uint8Array,
   options: WriteOptions & { readonly volatile?: true },
 ): Promise<void> {
-  await asFileError('write', path, async () => {
+  await changeEntry('write', named, async (path) => {
     await removeStaleTemporaries(path);
     const temporary = temporaryPath(path);
     // O_EXCL and mode 0600 prevent other users from opening the file before its owner and mode are set.
@@ -194,7 +207,9 @@ async function appendDurable(
       throw new FileError('append to', path, 'EINVAL', 'the line contains a line feed');
     }
     const before = await entryAt(path);
-    const handle = await open(path, 'a+', options.mode ?? 0o600);
+    const handle = before?.isSymbolicLink()
+      ? await withSafeTarget(path, (target) => open(target, 'a+'))
+      : await withSafeEntry(path, (entry) => open(entry, appendFlags, options.mode ?? 0o600));
     try {
       const torn = !(await endsWithLineFeed(handle));
       await handle.appendFile(`${torn ? '\n' : ''}${line}\n`);
@@ -219,29 +234,33 @@ async function endsWithLineFeed(handle: FileHandle): Promise<boolean> {
 }
 
 async function move(from: string, to: string): Promise<void> {
-  await asFileError('move', `${from} to ${to}`, async () => {
-    const source = await lstat(from);
-    const target = await entryAt(to);
-    // An interrupted move leaves two links to the file. Two spellings of one path must not be mistaken for that.
-    const alreadyLinked =
-      target?.ino === source.ino && target.dev === source.dev && !(await isSameEntry(from, to));
-    if (target !== undefined && (!alreadyLinked || source.isDirectory())) {
-      throw new FileError('move', `${from} to ${to}`, 'EEXIST', 'the destination already exists');
-    }
-    if (source.isDirectory()) {
-      // The move must not overwrite the destination, but Node.js does not expose RENAME_NOREPLACE. A plain rename is
-      // acceptable when moving a directory, because the only thing it can overwrite is an empty directory.
-      await rename(from, to);
-    } else {
-      if (!alreadyLinked) {
-        await link(from, to);
-      }
-      await syncDirectory(dirname(to));
-      await unlink(from);
+  await asFileError('move', `${from} to ${to}`, () =>
+    withSafeEntry(from, (source) => withSafeEntry(to, (target) => moveEntry(source, target))),
+  );
+}
+
+async function moveEntry(from: string, to: string): Promise<void> {
+  const source = await lstat(from);
+  const target = await entryAt(to);
+  // An interrupted move leaves two links to the file. Two spellings of one path must not be mistaken for that.
+  const alreadyLinked =
+    target?.ino === source.ino && target.dev === source.dev && !(await isSameEntry(from, to));
+  if (target !== undefined && (!alreadyLinked || source.isDirectory())) {
+    throw new FileError('move', `${from} to ${to}`, 'EEXIST', 'the destination already exists');
+  }
+  if (source.isDirectory()) {
+    // The move must not overwrite the destination, but Node.js does not expose RENAME_NOREPLACE. A plain rename is
+    // acceptable when moving a directory, because the only thing it can overwrite is an empty directory.
+    await rename(from, to);
+  } else {
+    if (!alreadyLinked) {
+      await link(from, to);
     }
     await syncDirectory(dirname(to));
-    await syncDirectory(dirname(from));
-  });
+    await unlink(from);
+  }
+  await syncDirectory(dirname(to));
+  await syncDirectory(dirname(from));
 }
 
 async function isSameEntry(a: string, b: string): Promise<boolean> {

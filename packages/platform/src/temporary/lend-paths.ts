@@ -4,6 +4,7 @@ import { chmod, chown, lchown, lstat, open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errnoOf } from '../files/file-error.js';
 import type { Owner } from '../files/files.js';
+import { withSafeEntry } from '../files/symlink-guard.js';
 import type { ProgramUser, SharedPaths } from './temporary-program.js';
 
 export interface Loan {
@@ -24,7 +25,7 @@ export async function lendPaths(
   const lender: Owner = await lstat(directory);
   const squashed = await squashedUser(input ?? directory, preferred);
   const user = squashed ?? preferred;
-  await transferTree(directory, user.owner);
+  await withSafeEntry(directory, (entry) => transferTree(entry, user.owner, directory));
   const lentInput = squashed === undefined ? input : undefined;
   if (lentInput !== undefined) await lendInput(lentInput, user.owner);
   return {
@@ -32,7 +33,7 @@ export async function lendPaths(
     async reclaim() {
       // The file may have been deleted, and its private parent directory protects it in any case.
       if (lentInput !== undefined) await reclaimInput(lentInput).catch(() => {});
-      await transferTree(directory, lender);
+      await withSafeEntry(directory, (entry) => transferTree(entry, lender, directory));
     },
   };
 }
