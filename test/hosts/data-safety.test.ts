@@ -76,7 +76,7 @@ function defineTests(lab: Lab): void {
     expect(stderr).toContain(`coordinator ${args[0]} --resume`);
     await host.boot();
     await waitForAgentPort(host);
-    expect(await property(host, 'etcd', 'ActiveState')).toBe('inactive');
+    expect(await property(host, 'etcd', 'MainPID')).toBe('0');
   }
 
   test('three agents bootstrap a cluster', async () => {

@@ -520,10 +520,13 @@ function defineTests(lab: Lab): void {
       const waits = async (host: Host, why: RegExp) => {
         await until(`${host.name} reports why it is waiting`, 30_000, async () => {
           const text = await property(host, 'etcd-agent', 'StatusText');
-          const said = /waiting on startEtcd: waiting for the other agents(.*)$/.exec(text)?.[1] ?? '';
+          const said =
+            /waiting on startEtcd: etcd starts anyway in .*; waiting for the other agents(.*)$/.exec(
+              text,
+            )?.[1] ?? '';
           return why.test(said) ? { value: text } : { notYet: text };
         });
-        expect(await property(host, 'etcd', 'ActiveState')).toBe('inactive');
+        await expectRefused(host);
       };
       await Promise.all(lab.hosts.map((host) => host.powerCut()));
       await etcd1.boot();

@@ -15,9 +15,9 @@ await hostSuite(() => {}, defineTests, { equip: () => fromPackage });
 
 function defineTests(lab: Lab): void {
   const etcd1 = lab.host('etcd1');
-  const waitForStatus = (text: string): Promise<string> =>
-    until(`status prints ${text}`, 60_000, async () => {
-      const { stdout, stderr } = await lab.coordinator(['status']);
+  const waitForOutput = (command: string[], text: string): Promise<string> =>
+    until(`${command[0]} prints ${text}`, 60_000, async () => {
+      const { stdout, stderr } = await lab.coordinator(command);
       const output = `${stdout}${stderr}`.replace(/\s+/g, ' ');
       return output.includes(text) ? { value: output } : { notYet: output };
     });
@@ -54,7 +54,7 @@ function defineTests(lab: Lab): void {
       `rm -r ${dataDir}; ln -s ${target} ${dataDir}`,
     );
     const approval = `chown -h root ${dataDir}`;
-    await waitForStatus(approval);
+    await waitForOutput(['explain', 'etcd1'], approval);
     expect(await etcd1.must('find', target, '-printf', '%u %m')).toBe('root 755');
     await etcd1.must('sh', '-c', approval);
     expect((await waitForHealthyCluster(lab)).etcd1).not.toBe(before.etcd1);
@@ -63,7 +63,7 @@ function defineTests(lab: Lab): void {
   test('status names the parent directory that etcd cannot enter', async () => {
     await etcd1.must('sh', '-c', `chown root: ${home}; chmod 750 ${home}; systemctl kill -s KILL etcd`);
     const advice = `chmod o+x ${home} `;
-    await waitForStatus(advice);
+    await waitForOutput(['status'], advice);
     await etcd1.must('sh', '-c', advice);
     await waitForHealthyCluster(lab);
   });

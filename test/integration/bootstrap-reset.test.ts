@@ -78,7 +78,8 @@ describe('an interrupted bootstrap --reset', () => {
     for (const node of others) node.pauseAgent();
     let mark = newestEvent(old);
     await old.startAgent();
-    const asks = /^waiting startEtcd waiting for the other agents .*: no agent is responding/;
+    const asks =
+      /^waiting startEtcd etcd starts anyway in .*; waiting for the other agents .*: no agent is responding/;
     await waitFor('the waiting event', () => eventLines(old, mark).some((line) => asks.test(line)), 30_000);
     for (const node of others) node.resumeAgent();
     await waitFor('the node to be fenced', () => eventLines(old, mark).includes('done fence stopEtcd'));

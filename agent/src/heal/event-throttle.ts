@@ -65,6 +65,11 @@ export class EventThrottle {
     return isDeepStrictEqual(known?.step, step) && this.nowMs() - known!.saidMs < failingMs;
   }
 
+  /** Returns the error of this step's latest attempt, unless a step has succeeded since. */
+  failureOf(step: HealStep): string | undefined {
+    return isDeepStrictEqual(this.failing?.step, step) ? this.failing?.message : undefined;
+  }
+
   succeeded(): void {
     this.failing = undefined;
   }

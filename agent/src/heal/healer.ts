@@ -198,6 +198,13 @@ export class Healer {
     return this.last;
   }
 
+  /** Describes the error of the step that is being retried, if any. */
+  get stepFailure(): string | undefined {
+    const step = this.last?.plan.decision?.step;
+    const message = step && this.eventThrottle.failureOf(step);
+    return message && `the last attempt failed: ${message}`;
+  }
+
   latency(): MemberLatency {
     return this.observer.latency.current();
   }

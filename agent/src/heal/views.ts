@@ -18,6 +18,7 @@ interface Healer {
   readonly nowMs: number;
   readonly maintenance: Pick<MaintenanceState, 'published'>;
   readonly ownState: OwnState | undefined;
+  readonly stepFailure?: string | undefined;
   lastAssessment(): Assessment | undefined;
 }
 
@@ -124,6 +125,7 @@ export async function healStatus(node: string, host: AgentHost, healer: Healer):
   const seen = healer.lastAssessment();
   const view = { ...peerView(node, healer), etcdForMs: ownStateAgeMs(healer) };
   const decision = seen?.plan.decision;
+  const failures = healer.stepFailure === undefined ? [] : [{ what: 'error', text: healer.stepFailure }];
   return {
     node,
     policy: seen?.spec.healing ?? null,
@@ -141,7 +143,7 @@ export async function healStatus(node: string, host: AgentHost, healer: Healer):
             ...(journal.quarantines.length === 0 ? {} : { quarantine: journal.quarantines.at(-1) }),
           },
     history: memory.history.map(({ quarantines: _, ...repair }) => repair),
-    seen: seen === undefined ? await unconfiguredSentences(host) : sentences(seen),
+    seen: seen === undefined ? await unconfiguredSentences(host) : [...sentences(seen), ...failures],
     next:
       decision === undefined ? null : { rule: decision.rule, step: decision.step.kind, why: decision.why },
     waiting: [...(seen?.plan.waiting ?? [])].slice(0, 40),

@@ -35,7 +35,7 @@ export function activityFile({ files, paths }: Pick<AgentHost, 'files' | 'paths'
 }
 
 interface Loops {
-  readonly healer: { lastAssessment(): Assessment | undefined };
+  readonly healer: { lastAssessment(): Assessment | undefined; readonly stepFailure?: string | undefined };
   waiting(): StatusFacts['waiting'];
 }
 
@@ -105,7 +105,7 @@ export class ActivityReport {
     const step = plan?.decision && `${plan.decision.step.kind}: ${plan.decision.why}`;
     return {
       pid: process.pid,
-      action: repair ?? step ?? null,
+      action: [repair ?? step, this.loops.healer.stepFailure].filter(Boolean).join('; ') || null,
       pausedUntil: observed?.pause?.until ?? null,
       waiting: [...(plan?.waiting ?? []), ...this.loops.waiting()].map(({ rule, reason }) => ({
         rule,
