@@ -96,6 +96,8 @@ function adoptOtherUnit(lab: Lab): void {
     writeFileSync(passphrase[1]!, 'correct horse battery staple');
     await coordinator(0, 'state', 'export', 'state.sealed', ...passphrase);
     await coordinator(0, 'restart', '--yes');
+    expect((await adopt(6, 'undo', 'etcd3')).stderr).toContain('remove BindsTo=etcd.service');
+    await onAll(lab, (host) => host.must('systemctl', 'stop', 'lab-bound'));
     await adopt(0, 'undo', 'etcd3');
     rmSync(lab.stateDir, { recursive: true });
     await coordinator(0, 'state', 'import', 'state.sealed', ...passphrase);

@@ -15,7 +15,7 @@ import { checkTakeover, findMember } from './check-takeover.js';
 import { adoptionDirectory, readTakeover, saveTakeover, type TakeoverJournal } from './journal.js';
 import { currentTakeover, previousSpec } from './managed-member.js';
 import { savePath } from './saved-paths.js';
-import { forgetCertificates, switchBack, whyNotSwitchBack } from './switch-back.js';
+import { boundUnitProblem, forgetCertificates, switchBack, whyNotSwitchBack } from './switch-back.js';
 import { beginTakeover, blockLauncher, maskReplacedUnits, switchOver } from './switch-over.js';
 import { type AdoptionSystem, linuxAdoptionSystem } from './system.js';
 import { waitUntilServing } from './wait-until-serving.js';
@@ -57,7 +57,9 @@ export class Adoption {
   async status(): Promise<AdoptionStatus> {
     const isBusy = this.task.current !== undefined;
     const journal = await currentTakeover(this.host);
-    const undoProblem = journal && (await whyNotSwitchBack(this.host, journal));
+    const undoProblem =
+      journal &&
+      ((await whyNotSwitchBack(this.host, journal)) ?? (await boundUnitProblem(this.host, journal)));
     return { stage: journal?.stage ?? 'none', isBusy, undoProblem: undoProblem ?? null };
   }
 

@@ -31,6 +31,7 @@ export async function switchBack(
   if (problem !== undefined) throw new Fault('refused', problem);
 
   await heal.forget();
+  if (!returnsToOwnUnit(journal)) await host.dependents?.forget();
   for (const path of [
     paths.servedVersion,
     paths.uncheckedAlarm,
@@ -50,6 +51,20 @@ export async function switchBack(
   await system.reload();
   if (launcher.kind === 'unit') await system.unit(launcher.name).start();
   await removeTakeover(host);
+}
+
+/** A unit that is bound to etcd.service could not start again under a static pod or another unit. */
+export async function boundUnitProblem(
+  { dependents }: AgentHost,
+  journal: TakeoverJournal,
+): Promise<string | undefined> {
+  if (journal.stage !== 'taken' || returnsToOwnUnit(journal)) return undefined;
+  const names = (await dependents?.bound())?.join(', ') ?? '';
+  return names === '' ? undefined : `${names} would stop with ${ownUnit}; remove BindsTo=${ownUnit} first`;
+}
+
+function returnsToOwnUnit({ launcher }: TakeoverJournal): boolean {
+  return launcher.kind === 'unit' && launcher.name === ownUnit;
 }
 
 /** Deletes the agent's copies of etcd's certificates and keys, and its etcd password. */

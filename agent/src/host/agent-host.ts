@@ -120,6 +120,10 @@ export interface DatabaseFile {
 export interface Dependents {
   /** Rejects with a ServiceError if systemd does not respond. */
   list(): Promise<DependentView[]>;
+  /** Returns the names of the running units that a stop of etcd would stop. Rejects like `list`. */
+  bound(): Promise<string[]>;
+  /** Cancels the pending starts, because etcd.service will not run again. */
+  forget(): Promise<void>;
   /** Call this with each observation of etcd. It starts the stopped units once etcd is active and `isServing`. */
   follow(service: ServiceState, isServing: () => Promise<boolean>, events: EventLog): Promise<void>;
 }

@@ -135,9 +135,7 @@ export class OfflineDefrag {
   /** A pause of the member harms an application less than its own restart, which is a failover for Patroni. */
   private async dependentObstacle(): Promise<string | undefined> {
     try {
-      const units = (await this.host.dependents?.list()) ?? [];
-      const bound = units.filter(({ isBound, state }) => isBound && ['running', 'changing'].includes(state));
-      const names = bound.map(({ name }) => name).join(', ');
+      const names = (await this.host.dependents?.bound())?.join(', ') ?? '';
       return names === '' ? undefined : `BindsTo= would stop ${names} too; use Wants= instead`;
     } catch (error) {
       if (!(error instanceof ServiceError)) throw error;

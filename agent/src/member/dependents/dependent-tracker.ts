@@ -68,6 +68,15 @@ export class DependentTracker implements Dependents {
     });
   }
 
+  async bound(): Promise<string[]> {
+    return (await this.observe()).filter(({ isBound, isUp }) => isBound && isUp).map(({ name }) => name);
+  }
+
+  forget(): Promise<void> {
+    this.tracked.clear();
+    return this.tolerate(() => this.save());
+  }
+
   follow(service: ServiceState, isServing: () => Promise<boolean>, events: EventLog): Promise<void> {
     return this.tolerate(async () => {
       const crash = crashOf(service);

@@ -44,7 +44,7 @@ export function planUndo(
       exit: 'refused',
       what: 'the previous configuration cannot be restored',
       where,
-      next: `wait until the member is repaired, then ${runAgain}\nor keep the agents: ${coordinator()} adopt finish`,
+      next: `fix that or wait until the member is repaired, then ${runAgain}\nor keep the agents: ${coordinator()} adopt finish`,
     });
   // Wrong credentials must not make a running member count as down.
   const down = nodes.filter(
