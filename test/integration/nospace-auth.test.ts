@@ -79,7 +79,7 @@ async function waitUntilResolved(): Promise<void> {
 test('after a restart, a forbidden delete is reported, and the correct member is replaced only on request', async () => {
   await diverge();
   const status = await cluster.coordinator(['status']);
-  expect(status.stdout + status.stderr).toContain('to keep the data of one member');
+  expect(status.stdout + status.stderr).toContain('save the data of the one member that differs');
   const refused = await cluster.coordinator(['restart', 'etcd1', '--yes']);
   expectExit(refused, 6, 'has applied writes that etcd2 has not');
   expect(await Promise.all(cluster.nodes.map(hasKey))).toEqual([false, false, true]);

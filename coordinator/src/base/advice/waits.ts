@@ -195,8 +195,8 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
     cause:
       'the members have different keys, and a member that restarted during a NOSPACE alarm may be the only correct one',
     next: () => [
-      `to keep the data of one member: ${coordinator()} snapshot save FILE --from NODE, then ${coordinator()} restore FILE`,
-      `to discard the data of the one member that differs: ${coordinator()} member replace NODE`,
+      `save the data of the one member that differs, and replace it: ${coordinator()} snapshot save FILE --from NODE, then ${coordinator()} member replace NODE`,
+      `if that member's data was the correct one, afterward: ${coordinator()} restore FILE`,
     ],
   },
   corruptAlarm: {
