@@ -98,6 +98,15 @@ function defineTests(lab: Lab): void {
       expect((await coordinator(2, ...command)).stderr).toMatch(/lab-bound.*db\.service.*Wants=/s);
   });
 
+  test('the plan of a removal says that the units stay stopped, and a host whose agent would not start is not rebooted', async () => {
+    expect((await coordinator(2, 'member', 'remove', 'etcd0')).stderr).toContain(
+      'removing the member stops db.service',
+    );
+    await etcd1.must('sh', '-c', 'echo "logLevl: info" >>/etc/etcd-agent/agent.yaml');
+    expect((await coordinator(6, 'restart', '--reboot')).stderr).toContain('cannot reboot etcd1');
+    await etcd1.must('sed', '-i', '/logLevl/d', '/etc/etcd-agent/agent.yaml');
+  });
+
   test('automatic defragmentation stops no dependent unit, and Patroni does not fail over', async () => {
     await etcd0.must('systemctl', 'stop', 'lab-bound');
     const units = () => Promise.all(labUnits.map(invocations));
@@ -162,6 +171,9 @@ function defineTests(lab: Lab): void {
     const { stderr } = await coordinator(3, 'restart', '--yes');
     const node = /app\.service on (\w+) stopped with etcd and did not start again/.exec(stderr)![1];
     await coordinator(3, 'restart', '--yes');
+    expect((await coordinator(0, 'explain', node!)).stdout).toContain('app.service stopped with etcd');
+    const status = await lab.coordinator(['status']);
+    expect(status.stdout + status.stderr).toContain('did not start again');
     expect(await onAll((host) => stateOf(host, 'app'))).toEqual(
       lab.hosts.map(({ name }) => (name === node ? 'failed' : 'active')),
     );

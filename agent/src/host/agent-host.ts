@@ -23,6 +23,7 @@ import type {
   PeerView,
   ResultOf,
   TransferClaim,
+  Waiting,
 } from '@etcd-agent/protocol';
 import type { AgentConfig, AgentPaths } from './config.js';
 import type { EventLog } from './state/events.js';
@@ -122,6 +123,8 @@ export interface Dependents {
   list(): Promise<DependentView[]>;
   /** Returns the names of the running units that a stop of etcd would stop. Rejects like `list`. */
   bound(): Promise<string[]>;
+  /** Reports the units that did not start again. */
+  waiting(): Waiting[];
   /** Cancels the pending starts, because etcd.service will not run again. */
   forget(): Promise<void>;
   /** Call this with each observation of etcd. It starts the stopped units once etcd is active and `isServing`. */

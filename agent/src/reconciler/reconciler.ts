@@ -119,7 +119,7 @@ export async function startReconciler(
       await execute(host, step);
       log.info({ step }, 'reconciliation step completed');
     }
-    waiting = [...decided.waiting, ...(await trial.waiting())];
+    waiting = [...decided.waiting, ...(await trial.waiting()), ...(host.dependents?.waiting() ?? [])];
     await withdrawDiskVerified(view.service.kind);
     const { service, dataDir, spec } = view;
     // Record the WAL position only once etcd is serving requests, because only then is the WAL known to be intact.

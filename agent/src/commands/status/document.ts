@@ -81,11 +81,12 @@ function localSteps(facts: StatusFacts): string[] {
 }
 
 function coordinatorSteps(
-  { identity, agentPid, activity }: StatusFacts,
+  { identity, agentPid, activity, startBlocked }: StatusFacts,
   cluster: ClusterHealth | null,
   certificates: readonly CertificateExpiry[],
 ): string[] {
-  const isWaiting = agentPid !== undefined && Boolean(activity?.waiting.length);
+  const isWaiting =
+    agentPid !== undefined && (Boolean(activity?.waiting.length) || startBlocked !== undefined);
   const expiring = certificates.filter(({ status }) => status !== 'good');
   const hasUse = (use: string) => expiring.some(({ name }) => certificateUse(name) === use);
   return [

@@ -14,7 +14,10 @@ export function statusTable(document: StatusDocument): string {
     ],
     ['problem', document.problems],
     ['etcd', serviceLines(document)],
-    ['last refusal', startBlocked === null ? [] : [startBlocked.reason, ...startBlocked.remedy]],
+    [
+      startBlocked?.remedy.length === 0 ? 'start' : 'last refusal',
+      startBlocked === null ? [] : [startBlocked.reason, ...startBlocked.remedy],
+    ],
     ['member', member === null ? [] : [memberText(member)]],
     ['cluster', cluster === null ? [] : clusterLines(cluster)],
     ['healing', healingLines(document)],

@@ -309,7 +309,7 @@ describe('the healing plan for any generated cluster state', () => {
         planHeal(each).waiting.flatMap(({ rule, cause }) => [rule, ...(cause ? [cause] : [])]),
       );
     // `stopFormer` never waits. The others are reported outside the planner, under the lock or by a rollback.
-    const notPlanned = ['stopFormer', 'oldEntryGone', 'turn', 'rolledBack'];
+    const notPlanned = ['stopFormer', 'oldEntryGone', 'turn', 'rolledBack', 'dependentUnits'];
     // These states have no maintenance policy. maintenance-rules.test.ts has a case for each of its names.
     const maintenance =
       `compactHistory defragment disarmNoSpace quotaFull window noWindow defragBug copySpace backoff

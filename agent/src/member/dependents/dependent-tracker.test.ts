@@ -24,6 +24,7 @@ async function host() {
     requires: 'running',
     idle: 'stopped',
   };
+  const facts = { restarts: 0, hasStartedAfterEtcd: false };
   const started: string[] = [];
   const failures: string[] = [];
   let nowMs = 0;
@@ -42,6 +43,7 @@ async function host() {
         isUp: state === 'running',
         wasUpAtExit: false,
         activeMs: 5_000,
+        ...facts,
       })),
     async start(name: string) {
       started.push(name);
@@ -62,6 +64,7 @@ async function host() {
   return {
     stateDir,
     states,
+    facts,
     started,
     failures,
     stop: () => tracker.wrap(services).stop(0),
@@ -131,4 +134,24 @@ test('etcd is stopped and its units start again even if the record cannot be wri
   await stop();
   await tick();
   expect(started).toEqual(['bound']);
+});
+
+test('a unit that crashes soon after it has started counts as failed', async () => {
+  const { stop, tick, states, facts, restarts } = await host();
+  await stop();
+  await tick();
+  states.bound = 'running';
+  await tick();
+  expect((await restarts())[0]).toBe('none');
+  facts.restarts = 1;
+  expect((await restarts())[0]).toBe('failed');
+});
+
+test('a unit that ran again and was then stopped while the agent was down stays stopped', async () => {
+  const { stop, tick, restartAgent, facts, started } = await host();
+  await stop();
+  facts.hasStartedAfterEtcd = true;
+  await restartAgent();
+  await tick();
+  expect(started).toEqual([]);
 });

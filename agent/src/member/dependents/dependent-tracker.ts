@@ -11,21 +11,24 @@ import {
   type ServiceManager,
   type ServiceState,
 } from '@etcd-agent/platform';
-import type { DependentView } from '@etcd-agent/protocol';
+import type { DependentView, Waiting } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import type { AgentHost, Dependents } from '../../host/agent-host.js';
 import type { EventLog } from '../../host/state/events.js';
 import { StateFile } from '../../host/state/state-file.js';
-import { planDependent, type Tracking } from './plan/plan-dependent.js';
+import { nextPhase, type Phase } from './plan/plan-dependent.js';
 
 type Ports = Pick<AgentHost, 'files' | 'paths' | 'clock' | 'log'>;
 
 const recordSchema = z.object({ units: z.array(z.string()) });
 /** The reconciler polls ten times as often after a start, and each check runs systemctl. */
 const checkMs = 900;
+/** The interval if no unit is waiting for its start. */
+const idleCheckMs = 10_000;
+const pendingPhases: readonly Phase[] = ['unaffected', 'stopped', 'starting'];
 
 export class DependentTracker implements Dependents {
-  private readonly tracked = new Map<string, Tracking>();
+  private readonly tracked = new Map<string, { readonly phase: Phase; readonly sinceMs: number }>();
   private readonly file: StateFile<z.infer<typeof recordSchema>>;
   private saved = '';
   private lastCrash: string | undefined;
@@ -46,7 +49,7 @@ export class DependentTracker implements Dependents {
   static async open(host: Ports, units: DependentUnits): Promise<DependentTracker> {
     const tracker = new DependentTracker(host, units);
     const names = (await tracker.file.read())?.units ?? [];
-    for (const name of names) tracker.tracked.set(name, { kind: 'stopped' });
+    for (const name of names) tracker.enter(name, 'stopped');
     tracker.saved = names.join();
     return tracker;
   }
@@ -72,6 +75,11 @@ export class DependentTracker implements Dependents {
     return (await this.observe()).filter(({ isBound, isUp }) => isBound && isUp).map(({ name }) => name);
   }
 
+  waiting(): Waiting[] {
+    const failed = [...this.tracked].filter(([, { phase }]) => phase === 'failed');
+    return failed.map(([name]) => ({ rule: 'dependentUnits', reason: failureText(name) }));
+  }
+
   forget(): Promise<void> {
     this.tracked.clear();
     return this.tolerate(() => this.save());
@@ -83,8 +91,8 @@ export class DependentTracker implements Dependents {
       if (crash !== undefined && crash !== this.lastCrash) await this.recordCrash();
       this.lastCrash = crash;
       const nowMs = this.host.clock.monotonicMs();
-      if (service.kind !== 'active' || this.pending().length === 0 || nowMs - this.checkedMs < checkMs)
-        return;
+      const intervalMs = this.pending().length > 0 ? checkMs : idleCheckMs;
+      if (service.kind !== 'active' || this.tracked.size === 0 || nowMs - this.checkedMs < intervalMs) return;
       this.checkedMs = nowMs;
       if (!(await isServing())) return;
       for (const unit of await this.observe()) await this.advance(unit, events);
@@ -94,11 +102,10 @@ export class DependentTracker implements Dependents {
 
   private async recordStop(): Promise<void> {
     for (const { name, isUp, isBound } of await this.observe()) {
-      const kind = this.tracked.get(name)?.kind;
-      if (kind === 'stopped' || kind === 'starting' || (isUp && isBound))
-        this.tracked.set(name, { kind: 'stopped' });
-      else if (isUp) this.tracked.set(name, { kind: 'unaffected' });
-      else if (kind === 'failed') this.tracked.delete(name);
+      const phase = this.tracked.get(name)?.phase;
+      if (phase === 'stopped' || phase === 'starting' || (isUp && isBound)) this.enter(name, 'stopped');
+      else if (isUp) this.enter(name, 'unaffected');
+      else if (phase === 'failed') this.tracked.delete(name);
     }
     await this.save();
   }
@@ -106,38 +113,37 @@ export class DependentTracker implements Dependents {
   /** systemd restarts every dependent together with a crashed etcd, and leaves it stopped if etcd's start fails. */
   private async recordCrash(): Promise<void> {
     const affected = (await this.observe()).filter(({ isUp, wasUpAtExit }) => isUp || wasUpAtExit);
-    for (const name of [...this.pending(), ...affected.map((unit) => unit.name)])
-      this.tracked.set(name, { kind: 'stopped' });
+    for (const name of [...this.pending(), ...affected.map((unit) => unit.name)]) this.enter(name, 'stopped');
     await this.save();
   }
 
   private async advance(unit: DependentUnit, events: EventLog): Promise<void> {
     const { name } = unit;
-    const tracking = this.tracked.get(name);
-    if (tracking === undefined) return;
-    const nowMs = this.host.clock.monotonicMs();
-    switch (planDependent(tracking, unit, nowMs)) {
-      case 'wait':
-        return;
-      case 'start':
-        this.tracked.set(name, { kind: 'starting', sinceMs: nowMs });
-        // The next check reports a start that systemd rejected.
-        return this.tolerate(() => this.units.start(name));
-      case 'fail':
-        this.tracked.set(name, { kind: 'failed' });
-        return events.record('failed', 'dependentUnits', `${name} stopped with etcd and did not start again`);
-      case 'forget':
-        this.tracked.delete(name);
-        if (tracking.kind === 'starting' && unit.state === 'running')
-          await events.record('done', 'dependentUnits', `started ${name}, which had stopped with etcd`);
-    }
+    const next = this.planFor(unit);
+    if (next === this.tracked.get(name)?.phase) return;
+    if (next === 'done') this.tracked.delete(name);
+    else this.enter(name, next);
+    // The next check reports a start that systemd rejected.
+    if (next === 'starting') await this.tolerate(() => this.units.start(name));
+    if (next === 'started')
+      await events.record('done', 'dependentUnits', `started ${name}, which had stopped with etcd`);
+    if (next === 'failed') await events.record('failed', 'dependentUnits', failureText(name));
   }
 
-  private restartOf({ name, state }: DependentUnit): DependentView['restart'] {
-    const kind = this.tracked.get(name)?.kind;
-    if (kind === 'failed' && (state === 'running' || state === 'masked')) this.tracked.delete(name);
-    if (!this.tracked.has(name)) return 'none';
-    return kind === 'failed' ? 'failed' : 'pending';
+  private planFor(unit: DependentUnit): Phase | 'done' {
+    const known = this.tracked.get(unit.name);
+    return known === undefined
+      ? 'done'
+      : nextPhase(known.phase, this.host.clock.monotonicMs() - known.sinceMs, unit);
+  }
+
+  private enter(name: string, phase: Phase): void {
+    this.tracked.set(name, { phase, sinceMs: this.host.clock.monotonicMs() });
+  }
+
+  private restartOf(unit: DependentUnit): DependentView['restart'] {
+    if (this.pending().includes(unit.name)) return 'pending';
+    return this.planFor(unit) === 'failed' ? 'failed' : 'none';
   }
 
   private observe(): Promise<DependentUnit[]> {
@@ -145,7 +151,7 @@ export class DependentTracker implements Dependents {
   }
 
   private pending(): string[] {
-    return [...this.tracked].filter(([, { kind }]) => kind !== 'failed').map(([name]) => name);
+    return [...this.tracked].filter(([, { phase }]) => pendingPhases.includes(phase)).map(([name]) => name);
   }
 
   private async save(): Promise<void> {
@@ -164,6 +170,10 @@ export class DependentTracker implements Dependents {
       this.host.log.warn({ err: error }, 'cannot track the units that depend on etcd');
     }
   }
+}
+
+function failureText(name: string): string {
+  return `${name} stopped with etcd and did not start again`;
 }
 
 /** Returns a value that changes with each automatic restart or refused start, or undefined if there was none. */

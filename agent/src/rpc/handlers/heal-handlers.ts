@@ -50,7 +50,8 @@ export const healHandlers: Handlers<HealMethods, CallContext> = {
 
   async 'heal.status'(_params, { self, host, reconciler: { healer, trial } }) {
     const status = await healStatus(self.node, host, healer);
-    return { ...status, waiting: [...(await trial.waiting()), ...status.waiting].slice(0, 40) };
+    const waiting = [...(await trial.waiting()), ...status.waiting, ...(host.dependents?.waiting() ?? [])];
+    return { ...status, waiting: waiting.slice(0, 40) };
   },
 
   async 'heal.pause'(pause, { host, reconciler: { mutex, healer } }) {

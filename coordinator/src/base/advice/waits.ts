@@ -275,6 +275,10 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
       `correct the topology file or restore its previous content, then: ${applyCommand('cluster.yaml')}`,
     ],
   },
+  dependentUnits: {
+    cause: 'a unit that depends on etcd stopped with it and did not start again',
+    next: ({ node }) => [`on ${node}: systemctl list-units --state=failed,activating`],
+  },
   memberRows: {
     cause:
       'the copy of the member list in the etcd database is incorrect; etcd 3.6 would fail to start or would list removed members',

@@ -173,6 +173,7 @@ const healingTitles: Record<WaitRule, string> = {
   disarmNoSpace: 'The NOSPACE alarm is active',
   quotaFull: 'The data fills the quota',
   rolledBack: 'Rollback',
+  dependentUnits: 'Units that depend on etcd',
 };
 
 /** By rule, for events that are not healing steps. */

@@ -1,5 +1,8 @@
 /** Checks the agent.yaml that is on a host's disk now. A mistake in it has no effect until the agent's next start. */
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
+import { Failure } from '../../base/failure.js';
+import { askAgents } from '../agents/ask-agents.js';
+import type { Reached } from '../link/connect.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { type Finding, finding } from './findings.js';
 
@@ -21,4 +24,15 @@ export async function checkAgentConfig({ nodeAddress, call }: NodeLink): Promise
       next: `if that is intended, on ${name}: systemctl restart etcd-agent`,
     }),
   ];
+}
+
+/** Throws Failure if the agent on one of these nodes would not start after a reboot. An empty list selects all nodes. */
+export async function requireValidAgentConfigs(reached: Reached, nodes: readonly string[]): Promise<void> {
+  const { answered } = await askAgents(reached, checkAgentConfig);
+  const failed = answered
+    .flatMap(({ value }) => value)
+    .find(({ node, result }) => result === 'fail' && (nodes.length === 0 || nodes.includes(node)));
+  if (failed === undefined) return;
+  const { node, message, next } = failed;
+  throw new Failure({ exit: 'refused', what: `cannot reboot ${node}`, where: [message], next: next! });
 }

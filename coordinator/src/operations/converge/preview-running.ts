@@ -128,8 +128,8 @@ export async function previewRunning(
       !(await isPublished(cluster, record, observed.reached)));
   const last = additions?.plan ?? plan;
   const leaving = last.kind === 'live' ? last.leaving : [];
-  const stopsEtcd =
-    upgrade !== undefined || [plan.restarts, plan.removeFirst, plan.removeLast, leaving].flat().length > 0;
+  const removed = [...plan.removeFirst, ...plan.removeLast, ...leaving];
+  const stopsEtcd = upgrade !== undefined || plan.restarts.length + removed.length > 0;
   return {
     joining,
     settings:
@@ -142,7 +142,7 @@ export async function previewRunning(
     warnings: [
       ...rehearsed,
       ...warnings,
-      ...(stopsEtcd ? dependentWarnings(await askDependents(observed.reached.links)) : []),
+      ...(stopsEtcd ? dependentWarnings(await askDependents(observed.reached.links), removed) : []),
       ...observed.clientNotes,
       ...(observed.revocationNotes ?? []),
       ...(added.length > 0 && leaving.length > 0

@@ -8,7 +8,7 @@ import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { onAgent } from '../../cluster/agents/ask-agents.js';
 import { askDependents, dependentsOn } from '../../cluster/agents/ask-dependents.js';
-import { failedRestart, unitNames } from '../../cluster/agents/plan/dependents.js';
+import { failedRestart } from '../../cluster/agents/plan/dependents.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { openCluster } from '../../cluster/record/open-cluster.js';
 
@@ -28,28 +28,30 @@ export async function openDependentGate(
   links: readonly NodeLink[],
 ): Promise<DependentGate> {
   const dependents = await askDependents(links);
-  const unsettled = new Set(
-    dependents.filter(({ units }) => units.some(({ restart }) => restart !== 'none')).map(({ node }) => node),
-  );
+  const restarted: string[] = [];
 
   async function wait(node: string, isEarlierStop: boolean): Promise<void> {
-    const units = dependents.find((each) => each.node === node)?.units;
-    if (units === undefined) return;
     // The change may have rebooted the host or moved its agent, so this reconnects.
     const cluster = await openCluster(stateDir);
     const address = cluster.nodeAddresses.find(({ name }) => name === node)!;
     const query = () => onAgent(cluster, address, dependentsOn);
-    await progress.phase(`Check ${unitNames(units)} on ${node}`, () =>
-      awaitDependents({ node, query, isEarlierStop, clock: systemClock }),
-    );
-    unsettled.delete(node);
+    await awaitDependents({ node, query, isEarlierStop, clock: systemClock });
   }
 
+  const title = (node: string): string => `Wait for the units that depend on etcd on ${node}`;
   return {
     async before(nodes) {
-      for (const node of unsettled) if (nodes.some((other) => other !== node)) await wait(node, true);
+      for (const { node, units } of dependents)
+        if (units.some(({ restart }) => restart !== 'none') && nodes.some((other) => other !== node))
+          await progress.phase(title(node), () => wait(node, true));
     },
-    after: (node) => wait(node, false),
+    async after(node) {
+      if (!dependents.some((each) => each.node === node)) return;
+      await progress.phase(title(node), () => wait(node, false));
+      // An application can fail some time after it has started.
+      for (const earlier of restarted) await wait(earlier, true);
+      restarted.push(node);
+    },
   };
 }
 

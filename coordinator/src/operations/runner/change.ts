@@ -73,6 +73,8 @@ export interface Outline extends Omit<OperationPlan, 'action' | 'plan'> {
    * leader.
    */
   readonly steps: readonly string[];
+  /** The nodes whose members the change removes. */
+  readonly removed?: readonly string[];
   /** The confirmation prompt. Omitted if the change needs no confirmation. */
   readonly confirmation?: Confirmation | undefined;
   /**

@@ -181,16 +181,19 @@ class Run<O, P, R> implements Scope {
     return { observed, plan, outline: this.change.outline(plan, observed) };
   }
 
-  private async dependentWarnings({ steps, nodes }: Outline): Promise<string[]> {
+  private async dependentWarnings({ steps, nodes, removed = [] }: Outline): Promise<string[]> {
     const { interruptsMembers, affectsDependents = interruptsMembers } = this.change;
     if (!affectsDependents || steps.length === 0 || this.options.stage !== undefined) return [];
-    const isAffected = ({ name }: NodeAddress) => nodes?.includes(name) ?? true;
+    const isAffected = ({ name }: NodeAddress) => (nodes?.includes(name) ?? true) || removed.includes(name);
     const ask = ({ links }: Reached) =>
       askDependents(links.filter(({ nodeAddress }) => isAffected(nodeAddress)));
-    if (this.reached !== undefined) return dependentWarnings(await ask(this.reached));
+    if (this.reached !== undefined) return dependentWarnings(await ask(this.reached), removed);
     if ((await this.state.names('nodes')).length === 0) return [];
     const cluster = await readCluster(this.state);
-    return dependentWarnings(await withAgents(cluster, cluster.nodeAddresses.filter(isAffected), ask));
+    return dependentWarnings(
+      await withAgents(cluster, cluster.nodeAddresses.filter(isAffected), ask),
+      removed,
+    );
   }
 
   private async planAgain(agreed: Outline): Promise<Planned<O, P>> {
@@ -226,7 +229,7 @@ class Run<O, P, R> implements Scope {
 
   private async execute({ plan, observed, outline }: Planned<O, P>): Promise<R> {
     const { change } = this;
-    const { steps, confirmation: _, refusal: __, ...facts } = outline;
+    const { steps, confirmation: _, refusal: __, removed: _removed, ...facts } = outline;
     const operation = await beginOperation(this.auditLog, { action: change.action, plan: steps, ...facts });
     this.operation = operation;
     const result = await change.execute(plan, observed, {

@@ -16,6 +16,10 @@ export interface DependentUnit {
   readonly wasUpAtExit: boolean;
   /** The time since it last became active. */
   readonly activeMs: number;
+  /** Whether it became active after etcd last did. */
+  readonly hasStartedAfterEtcd: boolean;
+  /** The number of automatic restarts since its last requested start. */
+  readonly restarts: number;
 }
 
 export interface DependentUnits {
@@ -30,7 +34,7 @@ export interface DependentUnits {
 
 const properties = [
   ...stopRelations,
-  ...['LoadState', 'ActiveState', 'Job', 'Type'],
+  ...['LoadState', 'ActiveState', 'Job', 'Type', 'NRestarts'],
   ...['ActiveEnterTimestampMonotonic', 'ActiveExitTimestampMonotonic'],
 ];
 /** A unit that stopped after an older exit of etcd may have been stopped by an operator. */
@@ -82,6 +86,8 @@ function activityOf(unit: ShownProperties, etcd: ShownProperties): Omit<Dependen
     isUp: isActive(unit) || isStarting,
     wasUpAtExit: isExitRecent && timestampMs(unit, 'ActiveExit') >= exitMs,
     activeMs: nowMs - timestampMs(unit, 'ActiveEnter'),
+    hasStartedAfterEtcd: timestampMs(unit, 'ActiveEnter') > timestampMs(etcd, 'ActiveEnter'),
+    restarts: Number(unit.get('NRestarts') ?? 0),
   };
 }
 

@@ -42,8 +42,11 @@ const pollMs = 100;
 const killGraceMs = 10_000;
 /** How often `observeCached` checks whether the unit has been masked. */
 const maskCheckMs = 4_000;
-/** By default, systemd propagates a stop or restart to the units that have Requires= or PartOf= on this one. */
-const withoutDependents = '--job-mode=ignore-requirements';
+/**
+ * By default, systemd propagates a stop or restart to the units that have Requires= or PartOf= on this one, and waits
+ * for those that are stopping.
+ */
+const withoutDependents = '--job-mode=ignore-dependencies';
 /** The time that the unit's `ExecStop=` commands get before a hung etcd is killed. */
 const stopHooksMsMax = 2_000;
 const runtimeUnitDirectory = '/run/systemd/system';

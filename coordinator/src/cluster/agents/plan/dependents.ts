@@ -23,12 +23,18 @@ export function dependentEffects(units: readonly DependentView[]): string[] {
 }
 
 /** Returns the warnings for a plan that may stop etcd on these nodes. Nodes with the same units share a line. */
-export function dependentWarnings(dependents: readonly NodeDependents[]): string[] {
+export function dependentWarnings(
+  dependents: readonly NodeDependents[],
+  removed: readonly string[] = [],
+): string[] {
   const nodesByEffect = new Map<string, string[]>();
   for (const { node, units } of dependents) {
     const running = units.filter(({ state }) => state === 'running' || state === 'changing');
-    for (const effect of dependentEffects(running))
-      nodesByEffect.set(effect, [...(nodesByEffect.get(effect) ?? []), node]);
+    if (running.length === 0) continue;
+    const effects = removed.includes(node)
+      ? [`removing the member stops ${unitNames(running)}, which cannot start without it`]
+      : dependentEffects(running);
+    for (const effect of effects) nodesByEffect.set(effect, [...(nodesByEffect.get(effect) ?? []), node]);
   }
   const lines = [...nodesByEffect].map(([effect, nodes]) => `warning: on ${nodes.join(', ')}, ${effect}`);
   return lines.length === 0 ? [] : [...lines, `  to avoid that, ${useWants}`];
@@ -47,6 +53,6 @@ export function failedRestart({ node, units }: NodeDependents): { what: string; 
   };
 }
 
-export function unitNames(units: readonly DependentView[]): string {
+function unitNames(units: readonly DependentView[]): string {
   return units.map(({ name }) => name).join(', ');
 }

@@ -99,7 +99,11 @@ export function applyChange(
         steps: steps.length === 0 ? [] : [...plan.changes.map(changeLine), ...steps],
         resume,
         ...(plan.kind === 'live'
-          ? { nodes: plan.restarts, confirmation: confirmationOf(plan, cluster.topology.name) }
+          ? {
+              nodes: plan.restarts,
+              removed: [...plan.removeFirst, ...plan.removeLast, ...plan.leaving],
+              confirmation: confirmationOf(plan, cluster.topology.name),
+            }
           : {}),
       };
     },

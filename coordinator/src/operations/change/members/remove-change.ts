@@ -58,6 +58,7 @@ export function removeChange(
         steps: refusal === undefined ? [`remove ${node} from the cluster (irreversible)`] : [],
         refusal,
         nodes: [node],
+        removed: [node],
         before,
         resume: `${coordinator()} member remove ${node}`,
         confirmation: {

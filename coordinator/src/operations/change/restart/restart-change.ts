@@ -3,6 +3,7 @@ import { effectiveQuota } from '@etcd-agent/etcd';
 import { localAddresses } from '@etcd-agent/platform';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
+import { requireValidAgentConfigs } from '../../../cluster/preflight/check-agent-config.js';
 import { nodeAddressOf } from '../../../cluster/record/open-cluster.js';
 import { openMaintenance } from '../../../cluster/record/open-maintenance.js';
 import { publishToAll } from '../../../cluster/specs/publish-specs.js';
@@ -36,6 +37,7 @@ export function restartChange(
       for (const node of [...request.nodes, ...(canary === undefined ? [] : [canary.node])])
         nodeAddressOf(cluster, node, 'restart');
       const reached = await scope.agents(cluster, nodeAddresses);
+      if (reboot) await requireValidAgentConfigs(reached, request.nodes);
       const facts = await observeRestarts(maintenance, reached, effectiveQuota(cluster.topology.etcd));
       return { ...facts, maintenance, reached, ownAddresses: localAddresses().map(({ address }) => address) };
     },

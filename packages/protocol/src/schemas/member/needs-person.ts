@@ -56,6 +56,7 @@ const byRule: Readonly<Record<WaitRule, boolean>> = {
   disarmNoSpace: false,
   quotaFull: true,
   rolledBack: true,
+  dependentUnits: true,
 };
 
 const byCause: Readonly<Record<WaitCause, boolean>> = {

@@ -47,6 +47,7 @@ export const waitRules = [
   'disarmNoSpace',
   'quotaFull',
   'rolledBack',
+  'dependentUnits',
 ] as const;
 export type WaitRule = (typeof waitRules)[number];
 
