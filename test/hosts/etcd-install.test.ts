@@ -204,7 +204,7 @@ function defineTests(lab: Lab): void {
         // Only the agent's hooks remain.
         const before = await property(host, 'etcd.service', 'ExecStartPre');
         for (const hook of before.split('\n'))
-          expect(hook).toMatch(/^\{ path=\/bin\/sh ; .*\/run\/etcd-agent\//);
+          expect(hook).toMatch(/^\{ path=\/bin\/sh ; .*\/etcd-agent\.sh /);
       },
     );
 
