@@ -13,6 +13,9 @@ import { noSpec } from './guarded-restart.js';
 type Result = ResultOf<AgentMethods, 'defrag.offline'>;
 type Begun = { readonly kind: 'begun'; readonly done: Promise<number>; readonly beforeBytes: number };
 
+/** etcd has not been stopped, so the coordinator can repeat the request. */
+class StaleObservation extends Error {}
+
 /** The work continues if the coordinator disconnects. */
 export async function guardedDefrag(
   host: AgentHost,
@@ -59,6 +62,7 @@ export async function guardedDefrag(
   } catch (error) {
     const { message } = error as Error;
     await healer.events.record('failed', 'defragment', stepMessage('defragment', message));
+    if (error instanceof StaleObservation) return notNow(message);
     throw new Fault('failed', message);
   } finally {
     healer.wake();
@@ -86,7 +90,7 @@ async function begin(healer: Healer, tool: string, by: string): Promise<Result |
     connection: ownConnection({ spec, observation, credentials: healer.credentials }),
     stillFresh: () => {
       const why = healer.whyOld(assessment);
-      if (why !== undefined) throw new Error(why);
+      if (why !== undefined) throw new StaleObservation(why);
     },
   });
   return { kind: 'begun', done, beforeBytes: own.dbSizeBytes };
