@@ -112,7 +112,7 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   },
   defragmentationTakenForHang: {
     breaks: ['I18'],
-    from: 9,
+    from: 15,
     plant: seenBy('unhang', (observed) => ({
       ...observed,
       maintenance: undefined,
