@@ -83,6 +83,8 @@ export { type RaftEntry, WalEntryReader, type WalFiles } from './disk/wal-entrie
 export { frameHeadBytes, readFrameHead } from './disk/wal-record.js';
 export type { RaftPosition, WalPosition, WalTail } from './disk/wal-tail.js';
 export { comparePositions, isBehind, WalTailReader } from './disk/wal-tail.js';
+export { type Overlay, withOverlay } from './edit/append-entries.js';
+export { type EditedSnapshot, editSnapshot, type KeyEdit } from './edit/edit-snapshot.js';
 export { countVoters, type Verdict, type VoterCounts, verdictOf } from './health.js';
 export {
   type AppendedEntry,
@@ -129,7 +131,15 @@ export {
   memberId,
   memberIdFromUint64,
 } from './ids.js';
-export type { GuardedPut, KeyClient, KeyMetadata, KeyPage, KeyValue, StoredKey } from './keys/key-client.js';
+export type {
+  GuardedPut,
+  KeyClient,
+  KeyMetadata,
+  KeyPage,
+  KeyValue,
+  LeaseReader,
+  StoredKey,
+} from './keys/key-client.js';
 export { leasedKey } from './keys/key-client.js';
 export type { KeyRange } from './keys/key-range.js';
 export {

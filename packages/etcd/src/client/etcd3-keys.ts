@@ -1,6 +1,14 @@
 /** Implements {@link KeyClient} with the etcd3 library. */
 import type { IKeyValue } from 'etcd3';
-import type { GuardedPut, KeyClient, KeyMetadata, KeyPage, KeyValue, StoredKey } from '../keys/key-client.js';
+import type {
+  GuardedPut,
+  KeyClient,
+  KeyMetadata,
+  KeyPage,
+  KeyValue,
+  LeaseReader,
+  StoredKey,
+} from '../keys/key-client.js';
 import { leasedKey } from '../keys/key-client.js';
 import type { KeyRange } from '../keys/key-range.js';
 import { featuresOf, parseEtcdVersion } from '../versions/versions.js';
@@ -20,11 +28,11 @@ interface KeyConnection extends EtcdConnection {
 }
 
 /** Creates a {@link KeyClient}. Connection behavior and errors are the same as for `connectEtcd`. */
-export async function connectKeys(connection: KeyConnection): Promise<KeyClient> {
+export async function connectKeys(connection: KeyConnection): Promise<KeyClient & LeaseReader> {
   return new Etcd3Keys(openRpc(connection, await etcd3Transport(connection.answerBytesMax)));
 }
 
-class Etcd3Keys implements KeyClient {
+class Etcd3Keys implements KeyClient, LeaseReader {
   readonly endpoint: string;
 
   constructor(private readonly rpc: Rpc) {
@@ -66,19 +74,23 @@ class Etcd3Keys implements KeyClient {
     });
   }
 
-  leases(): Promise<ReadonlyMap<string, string>> {
-    return withEtcd3(this.rpc, async ({ lease }) => {
-      const found = new Map<string, string>();
-      const version = parseEtcdVersion((await memberCalls(this.rpc).status()).version);
-      if (version === undefined || featuresOf(version).keysOnlyTellLease) return found;
-      const { leases } = await lease.leaseLeases();
-      for (let at = 0; at < leases.length; at += leasesAtOnce) {
-        const some = leases.slice(at, at + leasesAtOnce);
-        const told = await Promise.all(some.map(({ ID }) => lease.leaseTimeToLive({ ID, keys: true })));
-        for (const { ID, keys } of told) for (const key of keys) found.set(leasedKey(key), leaseId(ID));
-      }
-      return found;
-    });
+  async leases(): Promise<ReadonlyMap<string, string>> {
+    const found = new Map<string, string>();
+    const version = parseEtcdVersion((await memberCalls(this.rpc).status()).version);
+    if (version === undefined || featuresOf(version).keysOnlyTellLease) return found;
+    for await (const { id, keys } of this.listLeases()) for (const key of keys) found.set(leasedKey(key), id);
+    return found;
+  }
+
+  async *listLeases(): ReturnType<LeaseReader['listLeases']> {
+    const { leases } = await withEtcd3(this.rpc, ({ lease }) => lease.leaseLeases());
+    for (let at = 0; at < leases.length; at += leasesAtOnce) {
+      const batch = leases.slice(at, at + leasesAtOnce);
+      const replies = await withEtcd3(this.rpc, ({ lease }) =>
+        Promise.all(batch.map(({ ID }) => lease.leaseTimeToLive({ ID, keys: true }))),
+      );
+      for (const { ID, keys } of replies) yield { id: leaseId(ID), keys };
+    }
   }
 
   read(key: Uint8Array): Promise<KeyValue | undefined> {

@@ -34,6 +34,8 @@ export type BoltBucket =
 
 /** The contents of a meta page. Every file has two meta pages, and the most recent valid one is used. */
 interface Meta {
+  /** The position of this meta page in the file. */
+  readonly offset: number;
   readonly pageBytes: number;
   readonly root: number;
   /** The high-water mark: the ID of the first page that has never been used. */
@@ -41,13 +43,13 @@ interface Meta {
   readonly transaction: bigint;
 }
 
-const pageHeadBytes = 16;
-const elementBytes = 16;
+export const pageHeadBytes = 16;
+export const elementBytes = 16;
 const bucketHeadBytes = 16;
-const metaBytes = 64;
+export const metaBytes = 64;
 const magic = 0xed0cdaed;
 const formatVersion = 2;
-const flags = { branch: 1, leaf: 2, meta: 4 } as const;
+export const pageFlags = { branch: 1, leaf: 2, meta: 4 } as const;
 /** Maximum tree depth. This is enough for 2^64 keys even with only two keys per page. */
 const depthMax = 64;
 /**
@@ -59,7 +61,7 @@ const pageBytesMax = 256 * 1024 * 1024;
 export class BoltFile {
   private constructor(
     private readonly readAt: ReadAt,
-    private readonly meta: Meta,
+    readonly meta: Meta,
   ) {}
 
   /** Opens a bbolt file. Throws {@link BoltError} if neither meta page is valid. */
@@ -123,6 +125,20 @@ export class BoltFile {
       page = await this.page(page.child(page.count - 1));
     }
     throw tooDeep();
+  }
+
+  /** The last leaf of a top-level bucket, and the position of the page ID that refers to it. */
+  async lastLeaf(name: string): Promise<{ entries: BoltEntry[]; pointerOffset: number }> {
+    const header = await this.find(this.root, Buffer.from(name, 'latin1'));
+    if (header?.isBucket !== true) throw new BoltError(`there is no bucket named ${name}`);
+    let pointerOffset = header.valueOffset;
+    let page = await this.pageOf(decodeBucket(header));
+    for (let depth = 0; !page.isLeaf; depth++) {
+      if (depth >= depthMax) throw tooDeep();
+      pointerOffset = page.childOffset(page.count - 1);
+      page = await this.page(page.child(page.count - 1));
+    }
+    return { entries: Array.from({ length: page.count }, (_, at) => page.entry(at)), pointerOffset };
   }
 
   /**
@@ -234,9 +250,9 @@ class Page {
     this.view = viewOf(bytes);
     const kind = this.view.getUint16(8, true);
     this.count = this.view.getUint16(10, true);
-    if (kind !== flags.leaf && kind !== flags.branch)
+    if (kind !== pageFlags.leaf && kind !== pageFlags.branch)
       throw new BoltError(`${name} is not a branch or leaf page`);
-    this.isLeaf = kind === flags.leaf;
+    this.isLeaf = kind === pageFlags.leaf;
     // Every page must have at least one entry, except the root leaf of an empty bucket.
     if (this.count === 0 && !(isRoot && this.isLeaf)) throw new BoltError(`${name} is empty`);
     if (pageHeadBytes + this.count * elementBytes > bytes.length)
@@ -280,6 +296,11 @@ class Page {
     return number(this.view, pageHeadBytes + at * elementBytes + 8);
   }
 
+  /** Returns the position of that ID in the file. */
+  childOffset(at: number): number {
+    return this.offset + pageHeadBytes + at * elementBytes + 8;
+  }
+
   /** Returns the index of the last element whose key is at most `key`, or -1 if there is none. */
   lastNotAbove(key: Uint8Array): number {
     let [low, high] = [0, this.count];
@@ -309,11 +330,11 @@ class Page {
  * and is recorded in the first meta page. If the first is invalid, every supported page size is tried.
  */
 async function readMeta(readAt: ReadAt): Promise<Meta> {
-  const first = metaIn(await readAt(0, pageHeadBytes + metaBytes));
+  const first = metaIn(await readAt(0, pageHeadBytes + metaBytes), 0);
   const sizes = first === undefined ? pageSizes : [first.pageBytes];
   let newest = first;
   for (const size of sizes) {
-    const other = metaIn(await readAt(size, pageHeadBytes + metaBytes));
+    const other = metaIn(await readAt(size, pageHeadBytes + metaBytes), size);
     if (other === undefined || other.pageBytes !== size) continue;
     if (newest === undefined || other.transaction > newest.transaction) newest = other;
   }
@@ -330,7 +351,7 @@ export async function allocatedBytes(readAt: ReadAt): Promise<number> {
 /** Candidate page sizes, from 1 KiB to 64 KiB. */
 const pageSizes = [1, 2, 4, 8, 16, 32, 64].map((kib) => kib * 1024);
 
-function metaIn(bytes: Uint8Array): Meta | undefined {
+function metaIn(bytes: Uint8Array, offset: number): Meta | undefined {
   if (bytes.length < pageHeadBytes + metaBytes) return undefined;
   const view = viewOf(bytes.subarray(pageHeadBytes));
   if (view.getUint32(0, true) !== magic || view.getUint32(4, true) !== formatVersion) return undefined;
@@ -341,11 +362,11 @@ function metaIn(bytes: Uint8Array): Meta | undefined {
     return undefined;
   const pageBytes = view.getUint32(8, true);
   if (!pageSizes.includes(pageBytes)) return undefined;
-  return { pageBytes, root: number(view, 16), end: number(view, 40), transaction: uint64(view, 48) };
+  return { offset, pageBytes, root: number(view, 16), end: number(view, 40), transaction: uint64(view, 48) };
 }
 
 /** Computes the 64-bit FNV-1a hash, which bbolt uses as the checksum of a meta page. */
-function fnv1a(bytes: Uint8Array): bigint {
+export function fnv1a(bytes: Uint8Array): bigint {
   let hash = 0xcbf29ce484222325n;
   for (const byte of bytes) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
   return hash;

@@ -22,12 +22,15 @@ interface Bounds {
   readonly end: string | undefined;
 }
 
+/** Narrows a range to the keys that it accepts. `key` is a latin1 string, and `lease` is "0" if there is none. */
+type Select = (key: string, lease: string) => boolean;
+
 type Index = Map<string, { readonly offset: number; readonly length: number }>;
 
 /** Yields the keys that exist at the snapshot's revision, in key order. Throws {@link BoltError} if the file is corrupt. */
 export async function* snapshotKeys(
   readAt: ReadAt,
-  range: KeyRange,
+  range: KeyRange & { readonly select?: Select },
   indexBytesMax = indexBytesMaxDefault,
 ): AsyncGenerator<StoredKey> {
   const file = await BoltFile.open(readAt);
@@ -35,7 +38,7 @@ export async function* snapshotKeys(
   if (bucket === undefined) throw new BoltError('the file is not an etcd database');
   const end = range.end === 'toLast' ? undefined : latin1(range.end);
   for (let from = latin1(range.from); ; ) {
-    const scanned = await scan(file, bucket, { from, end }, indexBytesMax);
+    const scanned = await scan(file, bucket, { from, end }, indexBytesMax, range.select);
     for (const key of [...scanned.index.keys()].sort()) {
       const { offset, length } = scanned.index.get(key)!;
       yield decode(await readAt(offset, length));
@@ -47,14 +50,21 @@ export async function* snapshotKeys(
 }
 
 /** Indexes the lowest keys within the bounds. The index is complete up to the returned `end`. */
-async function scan(file: BoltFile, bucket: BoltBucket, { from, end }: Bounds, bytesMax: number) {
+async function scan(
+  file: BoltFile,
+  bucket: BoltBucket,
+  { from, end }: Bounds,
+  bytesMax: number,
+  select?: Select,
+) {
   const index: Index = new Map();
   let bytes = 0;
   for await (const { key: revision, value, valueOffset } of file.entries(bucket)) {
-    const key = latin1(decode(value).key);
+    const stored = decode(value);
+    const key = latin1(stored.key);
     if (key < from || (end !== undefined && key >= end)) continue;
     const sizeBefore = index.size;
-    if (revision.length === tombstoneBytes) index.delete(key);
+    if (revision.length === tombstoneBytes || select?.(key, stored.lease) === false) index.delete(key);
     else index.set(key, { offset: valueOffset, length: value.length });
     bytes += (index.size - sizeBefore) * (key.length + entryBytes);
     if (bytes <= bytesMax || index.size < 2) continue;

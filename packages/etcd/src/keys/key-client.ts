@@ -41,6 +41,11 @@ export interface KeyClient {
   close(): void;
 }
 
+export interface LeaseReader {
+  /** Yields every lease with its keys. Makes one request per lease. */
+  listLeases(): AsyncIterable<{ readonly id: string; readonly keys: readonly Uint8Array[] }>;
+}
+
 export interface GuardedPut {
   readonly key: Uint8Array;
   readonly value: Uint8Array;

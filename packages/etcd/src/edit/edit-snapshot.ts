@@ -1,0 +1,81 @@
+/**
+ * Adds one revision to a snapshot, as an etcd transaction would. A temporary etcd could do the same, but it would expire
+ * leases, reject writes during an alarm and need disk space for two more copies.
+ */
+import { createHash } from 'node:crypto';
+import { readBackend } from '../disk/backend.js';
+import { BoltFile, type ReadAt } from '../disk/bolt.js';
+import { encodeMessage, Message } from '../protobuf.js';
+import { appendEntries, type NewEntry, type Overlay, withOverlay } from './append-entries.js';
+
+export type KeyEdit =
+  | { readonly kind: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
+  | { readonly kind: 'delete'; readonly key: Uint8Array };
+
+export interface EditedSnapshot extends Overlay {
+  readonly sha256: string;
+}
+
+const revisionBytes = 17;
+const chunkBytes = 1024 * 1024;
+
+/** Each key may appear in only one edit. The result has a checksum, and depends only on the arguments. */
+export async function editSnapshot(readAt: ReadAt, edits: readonly KeyEdit[]): Promise<EditedSnapshot> {
+  const file = await BoltFile.open(readAt);
+  const revision = (await currentRevision(readAt, file)) + 1n;
+  const stored = await storedRecords(file, edits);
+  const entries = edits
+    .filter(({ kind, key }) => kind === 'put' || stored.has(hex(key)))
+    .map((edit, index) => encodeEdit(edit, stored.get(hex(edit.key)), revision, index));
+  return withChecksum(readAt, await appendEntries(readAt, 'key', entries));
+}
+
+/** An unfinished compaction may already have removed the newest record. */
+async function currentRevision(readAt: ReadAt, file: BoltFile): Promise<bigint> {
+  const revision = BigInt((await readBackend(readAt)).revision);
+  const scheduled = await file.get((await file.bucket('meta'))!, 'scheduledCompactRev');
+  const compacted = scheduled === undefined ? 0n : Buffer.from(scheduled).readBigUInt64BE();
+  return compacted > revision ? compacted : revision;
+}
+
+/** Returns the latest `mvccpb.KeyValue` of each edited key that exists. */
+async function storedRecords(file: BoltFile, edits: readonly KeyEdit[]): Promise<Map<string, Message>> {
+  const keys = new Set(edits.map(({ key }) => hex(key)));
+  const records = new Map<string, Message>();
+  for await (const entry of file.entries((await file.bucket('key'))!)) {
+    const record = new Message(entry.value);
+    const key = hex(record.bytes(1));
+    if (!keys.has(key)) continue;
+    if (entry.key.length === revisionBytes) records.set(key, record);
+    else records.delete(key);
+  }
+  return records;
+}
+
+function encodeEdit(edit: KeyEdit, previous: Message | undefined, revision: bigint, index: number): NewEntry {
+  const key = Buffer.alloc(revisionBytes, '_');
+  key.writeBigUInt64BE(revision, 0);
+  key.writeBigUInt64BE(BigInt(index), 9);
+  if (edit.kind === 'delete')
+    return { key: Buffer.concat([key, Buffer.from('t')]), value: encodeMessage(edit.key) };
+  const createRevision = previous?.uint64(2) ?? revision;
+  const version = (previous?.uint64(4) ?? 0n) + 1n;
+  return { key, value: encodeMessage(edit.key, createRevision, revision, version, edit.value) };
+}
+
+async function withChecksum(readAt: ReadAt, database: Overlay): Promise<EditedSnapshot> {
+  const read = withOverlay(readAt, database);
+  const hash = createHash('sha256');
+  for (let offset = 0; offset < database.bytes; offset += chunkBytes)
+    hash.update(await read(offset, chunkBytes));
+  const checksum = hash.copy().digest();
+  return {
+    bytes: database.bytes + checksum.length,
+    patches: [...database.patches, { offset: database.bytes, data: checksum }],
+    sha256: hash.update(checksum).digest('hex'),
+  };
+}
+
+function hex(key: Uint8Array): string {
+  return Buffer.from(key).toString('hex');
+}
