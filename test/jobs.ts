@@ -29,6 +29,7 @@ export const optInTests = ['test/hosts/arm64.test.ts'];
 export const jobSeconds: Readonly<Record<string, number>> = {
   'agent/src/backup/snapshots/real-etcd.test.ts': 80,
   'packages/etcd/src/disk/real-etcd-backend.test.ts': 20,
+  'packages/etcd/src/edit/real-etcd-edit.test.ts': 50,
   'packages/etcd/src/real-etcd-keys.test.ts': 20,
   'packages/etcd/src/real-etcd-membership.test.ts': 50,
   'packages/etcd/src/real-etcd-wal.test.ts': 50,
@@ -57,6 +58,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/hosts/node-status.test.ts': 240,
   'test/hosts/ownership.test.ts': 120,
   'test/hosts/packages.test.ts': 250,
+  'test/hosts/patroni-restore.test.ts': 400,
   'test/hosts/patroni.test.ts': 200,
   'test/hosts/readme.test.ts': 410,
   'test/hosts/rounds.test.ts': 410,
@@ -143,6 +145,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/integration/remote-snapshots.test.ts': 90,
   'test/integration/replay.test.ts': 200,
   'test/integration/restore-away.test.ts': 120,
+  'test/integration/restore-locks.test.ts': 100,
   'test/integration/restore-version.test.ts': 60,
   'test/integration/restore.test.ts': 150,
   'test/integration/resume-agents.test.ts': 290,

@@ -55,7 +55,12 @@ test('restoring a pre-upgrade snapshot returns to the older etcd version in the 
   await expectCluster(older, 'before');
   await run(['status']);
 
-  await run(['restore', 'undo', ...confirmed]);
+  // The older etcd cannot open the previous data, so the undo cannot pause Patroni.
+  const lease = (await cluster.etcdctl(['lease', 'grant', '3600'])).stdout.split(' ')[1];
+  await cluster.etcdctl(['put', '/service/db/members/a', '{"conn_url":"","api_url":""}', `--lease=${lease}`]);
+  expectExit(await cluster.coordinator(['restore', 'undo', ...confirmed]), 6, 'patronictl pause --wait db');
+  const undone = await run(['restore', 'undo', '--exact', ...confirmed]);
+  expect(undone.stderr).toContain('cannot compare the leased keys');
   await expectCluster(newer, 'after');
 }, 600_000);
 

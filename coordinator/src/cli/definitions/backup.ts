@@ -28,6 +28,10 @@ const bumpRevision = parsed(
   'raise the revision by N; by default, it is raised above any revision that clients have seen',
   revisions,
 );
+const exact = flag(
+  '--exact',
+  "restore Patroni's leader key and pause as they were, which can promote a replica",
+);
 const skipHashCheck = flag(
   '--skip-hash-check',
   "accept a copy of a member's database, which has no checksum",
@@ -148,6 +152,7 @@ export const backupCommands = {
       without,
       bumpRevision,
       skipHashCheck,
+      exact,
       resume: flag('--resume', 'resume an interrupted restore, or update nodes that missed it', {
         conflicts: ['dryRun', 'until'],
       }),
@@ -167,6 +172,7 @@ deleted. To roll back, run coordinator restore undo. To resume after an interrup
     options: {
       dryRun: dryRun('print the plan without changing the cluster'),
       resume: flag('--resume', 'resume an interrupted undo; never start one'),
+      exact,
       without,
       yes: yesWithConfirm,
       confirm,

@@ -25,17 +25,20 @@ export async function fetchSnapshot(
       await growing.append(data);
     }
     await growing.sync();
-    if (hash.digest('hex') !== sha256)
-      throw new Failure({
-        exit: 'failed',
-        what: `checksum mismatch in snapshot ${sha256.slice(0, 12)} downloaded from ${link.nodeAddress.name}`,
-        next: runAgain,
-      });
+    if (hash.digest('hex') !== sha256) throw checksumMismatch(link, sha256);
     await growing.publish(path);
   } catch (error) {
     await growing.discard();
     throw error;
   }
+}
+
+export function checksumMismatch(link: NodeLink, sha256: string): Failure {
+  return new Failure({
+    exit: 'failed',
+    what: `checksum mismatch in snapshot ${sha256.slice(0, 12)} downloaded from ${link.nodeAddress.name}`,
+    next: runAgain,
+  });
 }
 
 /** Streams a snapshot from an agent. The caller must verify the checksum. */

@@ -117,6 +117,8 @@ export const clusterRecordSchema = z.strictObject({
     .optional(),
   /** The ID of the restore that was undone. Set only if `restore undo` created this record. */
   undoes: z.uuid().optional(),
+  /** Set if the restore that created this cluster edited its snapshot. `pausedPatroni` lists key prefixes. */
+  edited: z.strictObject({ originalSha256: z.string(), pausedPatroni: z.array(z.string()) }).optional(),
   /** Set from the first `adopt take` until `adopt finish`. The IDs of an adopted cluster do not follow from `token`. */
   adoption: z
     .strictObject({

@@ -1,4 +1,5 @@
 /** Formats the plans and results of `restore`, `restore undo` and `restore --resume`. */
+
 import { coordinator, storedCommand } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusals } from '../../../base/advice/refusals.js';
@@ -9,19 +10,21 @@ import type { Published } from '../../../cluster/specs/publish-specs.js';
 import { memberRows } from '../../../cluster/status/members.js';
 import { type ResolvedUntil, untilText } from '../../../operations/backup/history/point-in-time.js';
 import type { RestorePlan } from '../../../operations/recovery/from-snapshot/plan/plan-restore.js';
+import type { Undo } from '../../../operations/recovery/from-snapshot/plan/plan-undo.js';
 import { watchingClients } from '../../../operations/recovery/from-snapshot/plan/revisions.js';
 import type { RestorableFile } from '../../../operations/recovery/from-snapshot/restorable-file.js';
 import type { ObservedRestore } from '../../../operations/recovery/from-snapshot/restore-change.js';
 import type { OperationResult } from '../../../operations/recovery/from-snapshot/run-operation.js';
 import { canUndoOperation } from '../../../operations/recovery/from-snapshot/run-operation.js';
-import type { ObservedUndo, Undo } from '../../../operations/recovery/from-snapshot/undo-change.js';
+import type { ObservedUndo } from '../../../operations/recovery/from-snapshot/undo-change.js';
+import { lockLines, resumeNotes } from '../../../operations/recovery/locks/plan/lock-report.js';
 import { numbered } from '../../../operations/runner/run-change.js';
 import { healthLine, memberTable } from '../../output/members.js';
 
 export function restorePlanText(
   { path, sha256, bytes }: RestorableFile,
   plan: RestorePlan,
-  { cluster, etcd }: ObservedRestore,
+  { cluster, etcd, tested }: ObservedRestore,
   until?: ResolvedUntil,
 ): string {
   return [
@@ -34,6 +37,7 @@ export function restorePlanText(
       : []),
     ...(plan.bumpRevision === 0 ? [] : [`  the revision will be raised by ${plan.bumpRevision}`]),
     ...plan.warnings.map((line) => `  warning: ${line}`),
+    ...lockLines(tested.locks).map((line) => `  ${line}`),
     'Steps:',
     numbered(plan.steps).replace(/^/gm, ' '),
   ].join('\n');
@@ -41,7 +45,7 @@ export function restorePlanText(
 
 export function undoPlanText(
   { losses, steps, source, goesBack }: Undo,
-  { cluster: { topology }, of, former: { clusterId } }: ObservedUndo,
+  { cluster: { topology }, of, former: { clusterId }, previous }: ObservedUndo,
 ): string {
   return [
     `Undo restore ${of} of ${topology.name}: return to ${source === undefined ? `cluster ${clusterId}` : `the data of cluster ${clusterId}`}`,
@@ -52,6 +56,7 @@ export function undoPlanText(
           `  warning: etcd will reuse revisions that clients have already seen: stop ${watchingClients} first, and start them again afterwards`,
         ]
       : []),
+    ...lockLines(previous.locks).map((line) => `  ${line}`),
     'Steps:',
     numbered(steps).replace(/^/gm, ' '),
   ].join('\n');
@@ -68,6 +73,7 @@ export function restoredView(
   const unhealthy = seen.endpoints
     .filter(({ health }) => health.kind === 'unhealthy')
     .map(({ name }) => name);
+  const pausedPatroni = record.edited?.pausedPatroni ?? [];
   const previousData = canUndoOperation(operation, record)
     ? `the previous data is kept on every node; to roll back: ${coordinator()} restore undo`
     : 'the previous data is kept on every node, next to the data directory';
@@ -79,6 +85,7 @@ export function restoredView(
       generation: record.generation,
       members: rows,
       authDrift: authDrift ?? null,
+      pausedPatroni,
       missed: missed.map(({ nodeAddress, failure }) => ({ node: nodeAddress.name, why: failure.parts.what })),
     },
     table: [memberTable(rows), '', ...seen.endpoints.map(healthLine)].join('\n'),
@@ -101,6 +108,7 @@ export function restoredView(
             `once those nodes are reachable: ${storedCommand(operation.command)}; they will then rejoin automatically`,
           ]),
       ...(onNewHosts ? [] : [previousData]),
+      ...resumeNotes(pausedPatroni),
     ],
   };
 }

@@ -15,6 +15,7 @@ const flags = {
   without: [],
   bumpRevision: undefined,
   skipHashCheck: false,
+  exact: false,
   dryRun: true,
   yes: false,
   confirm: undefined,

@@ -121,7 +121,7 @@ async function interruptedAlias(state: StateDir, record: ClusterRecord | undefin
 /** Whether a restore of this snapshot was interrupted. Throws Failure if the interrupted restore used another one. */
 function isRerun(record: ClusterRecord | undefined, name: string, sha256: string, canUndo: boolean): boolean {
   if (record?.underWay?.kind !== 'restore') return false;
-  const started = record.underWay.snapshot.sha256;
+  const started = record.edited?.originalSha256 ?? record.underWay.snapshot.sha256;
   if (started === sha256) return true;
   // `restorableRecord` handles operations that restore the members' own data.
   if (record.underWay.command !== restoreCommand || (record.readdressing ?? record.undoes) !== undefined)
@@ -154,6 +154,7 @@ async function restoreFrom(
   return {
     document: {
       ...plan,
+      ...observed.tested.locks,
       kind: 'RestorePlan',
       cluster: cluster.topology.name,
       etcdVersion: observed.etcd.version.text,
@@ -239,6 +240,7 @@ export async function restoreUndo(context: CommandContext, flags: Options<'resto
   return {
     document: {
       ...plan,
+      ...observed.previous.locks,
       kind: 'RestoreUndoPlan',
       cluster: observed.cluster.topology.name,
       operation: observed.of,

@@ -150,7 +150,14 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
       this.download = await downloadSource(source, state, report);
       return readRestorable(this.download);
     });
-    const restore = { file, without: [], bumpRevision: undefined, skipHashCheck: false, timeoutMs };
+    const restore = {
+      file,
+      without: [],
+      bumpRevision: undefined,
+      skipHashCheck: false,
+      exact: true,
+      timeoutMs,
+    };
     return { file, since, change: new RestoreChange(this.context, restore) };
   }
 }

@@ -1,6 +1,8 @@
 /** Checks a local snapshot file's integrity, and reads its revision and source cluster. */
+import { readSync } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import {
   type Backend,
   BoltError,
@@ -19,6 +21,9 @@ import { refusals } from '../../../base/advice/refusals.js';
 import { shellWord } from '../../../base/advice/shell-word.js';
 import { Failure } from '../../../base/failure.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
+
+/** The longest time that reads keep the event loop from serving connections and signals. */
+const blockMsMax = 20;
 
 export interface SnapshotFile {
   readonly path: string;
@@ -81,11 +86,16 @@ export function backendOf(path: string): Promise<Backend> {
  */
 export async function readSnapshot<T>(path: string, read: (readAt: ReadAt) => Promise<T>): Promise<T> {
   const handle = await open(path, 'r');
+  let yieldedAt = performance.now();
   try {
+    // A scan reads one page at a time, and the thread pool would take longer than the reads.
     return await read(async (offset, length) => {
-      const buffer = Buffer.alloc(length);
-      const { bytesRead } = await handle.read(buffer, 0, length, offset);
-      return buffer.subarray(0, bytesRead);
+      if (performance.now() - yieldedAt > blockMsMax) {
+        await setImmediate();
+        yieldedAt = performance.now();
+      }
+      const buffer = Buffer.allocUnsafe(length);
+      return buffer.subarray(0, readSync(handle.fd, buffer, 0, length, offset));
     });
   } catch (error) {
     if (error instanceof BoltError) throw damaged(path, error.message);

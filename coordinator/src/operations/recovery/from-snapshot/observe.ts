@@ -130,10 +130,11 @@ export async function observeForUndo(
 /** Checks whether the snapshot was taken from this cluster, and returns messages to show with the plan. */
 export async function observeOrigin(
   cluster: Cluster,
-  { backend }: RestorableFile,
+  { backend, overlay }: RestorableFile,
   content: SnapshotContent,
 ): Promise<Pick<RestorePlan, 'losses' | 'warnings'>> {
-  const same = await isOfThisCluster(cluster, content);
+  // No member has ever had the last revision of an edited snapshot.
+  const same = overlay === undefined ? await isOfThisCluster(cluster, content) : undefined;
   if (same?.equal === true)
     return {
       losses: [`the snapshot is from this cluster: ${same.node} had identical keys at that revision`],

@@ -1,8 +1,9 @@
+import { randomUUID } from 'node:crypto';
 import { Fault, type OperationView } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { bootstrappedTestCluster, fakeLink } from '../../../testing/fake-agents.js';
-import { distributeLatestSnapshot } from './quarantine-snapshot.js';
+import { distributeLatestSnapshot, withQuarantineSnapshot } from './quarantine-snapshot.js';
 
 it("a rebuild tries the members' saved data in order of raft term and index, and never data that could lack an acknowledged write", async () => {
   const { cluster, record } = await bootstrappedTestCluster();
@@ -33,4 +34,15 @@ it("a rebuild tries the members' saved data in order of raft term and index, and
     },
   });
   expect(tried).toEqual(['n2', 'n2', 'n1']);
+});
+
+it('snapshots left by interrupted undo runs are deleted from the state directory', async () => {
+  const { cluster } = await bootstrappedTestCluster();
+  const before = await cluster.state.names();
+  for (const end of ['', '.part']) await cluster.state.write('x', `undo-${randomUUID()}.snapshot.db${end}`);
+  const link = fakeLink(cluster.nodeAddresses[0]!, {});
+  await expect(withQuarantineSnapshot(cluster.state, link, randomUUID(), async () => {})).rejects.toThrow(
+    'snapshot.ofOperation',
+  );
+  expect(await cluster.state.names()).toEqual(before);
 });

@@ -1,12 +1,14 @@
 /** Takes snapshots of quarantined member data, including any uncommitted entries at the end of the raft log. */
+
 import { comparePositions } from '@etcd-agent/etcd';
+import { createUnnamedFile } from '@etcd-agent/platform';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { Failure } from '../../../base/failure.js';
 import type { PhaseReport } from '../../../base/progress.js';
 import { runOnAllAgents } from '../../../cluster/link/connect.js';
 import { nodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { fetchSnapshot } from '../../../cluster/link/fetch-file.js';
+import { checksumMismatch, snapshotChunks } from '../../../cluster/link/fetch-file.js';
 import { waitingWhileBusy } from '../../../cluster/link/wait-while-busy.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
@@ -24,22 +26,24 @@ export async function withQuarantineSnapshot<T>(
   operation: string,
   use: (file: RestorableFile) => Promise<T>,
 ): Promise<T> {
-  // Clean up after interrupted runs, which can leave files as large as the database.
+  // Interrupted runs of earlier releases left files as large as the database.
   for (const name of await state.names())
     if (/^\.?undo-.+\.snapshot\.db/.test(name)) await state.remove(name);
-  const name = `undo-${operation}.snapshot.db`;
+  const file = await createUnnamedFile(state.path);
   try {
     const { sha256 } = await waitingWhileBusy(link).call(
       'snapshot.ofOperation',
       { operation },
       snapshotMsMax,
     );
-    await fetchSnapshot(link, sha256, state.file(name));
-    return await use(await readRestorable(state.file(name)));
+    for await (const chunk of snapshotChunks(link, sha256)) await file.append(chunk);
+    const downloaded = await readRestorable(file.path);
+    if (downloaded.sha256 !== sha256) throw checksumMismatch(link, sha256);
+    return await use(downloaded);
   } catch (error) {
     throw error instanceof Failure ? error : nodeFailure(link.nodeAddress, error);
   } finally {
-    await state.remove(name);
+    await file.close();
   }
 }
 

@@ -25,7 +25,7 @@ export function buildRestoreRecord(
   nodeAddresses: readonly NodeAddress[],
   clusterName: string,
   operation: Extract<ClusterOperation, { kind: 'restore' }>,
-  more: Pick<ClusterRecord, 'etcdVersion' | 'revisions' | 'undoes' | 'switchTo' | 'readdressing'>,
+  more: Pick<ClusterRecord, 'etcdVersion' | 'revisions' | 'undoes' | 'switchTo' | 'readdressing' | 'edited'>,
 ): Undigested {
   const token = `${clusterName}-${randomBytes(16).toString('hex')}`;
   const members = nodeAddresses.map(({ name, peerURL }) => ({
@@ -66,6 +66,7 @@ export function buildUndoRecord(
     specsSha256: __,
     settingsSha256: ___,
     rollout: ____,
+    edited: _edited,
     ...rest
   } = withOperationCleared(former);
   const known = [...formerOf(before), ...former.previous].filter(

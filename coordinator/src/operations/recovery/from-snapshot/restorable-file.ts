@@ -1,5 +1,9 @@
 /** Reads a snapshot file in one pass to verify its integrity, identify its cluster and detect Kubernetes data. */
+
+import type { EditedSnapshot, Overlay } from '@etcd-agent/etcd';
+import type { ClusterRecord } from '../../../store/state/records.js';
 import { checkSnapshotFile, type SnapshotFile } from '../../backup/snapshots/snapshot-file.js';
+import { type LockReport, pausedPrefixes } from '../locks/plan/lock-report.js';
 
 export interface RestorableFile extends SnapshotFile {
   /**
@@ -7,6 +11,18 @@ export interface RestorableFile extends SnapshotFile {
    * revisions only increase.
    */
   readonly isKubernetes: boolean;
+  /** Changes that are applied while the file is sent. `bytes` and `sha256` describe the result. */
+  readonly overlay?: Overlay & { readonly originalSha256: string };
+}
+
+export function withEdits(file: RestorableFile, edited: EditedSnapshot | undefined): RestorableFile {
+  if (edited === undefined) return file;
+  const overlay = { ...edited, originalSha256: file.sha256 };
+  return { ...file, sha256: edited.sha256, bytes: edited.bytes, overlay };
+}
+
+export function editRecord({ overlay }: RestorableFile, locks: LockReport): ClusterRecord['edited'] {
+  return overlay && { originalSha256: overlay.originalSha256, pausedPatroni: pausedPrefixes(locks) };
 }
 
 /** Kubernetes and OpenShift key prefixes, which appear verbatim in the database pages. */

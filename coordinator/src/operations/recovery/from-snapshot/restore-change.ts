@@ -21,13 +21,15 @@ import type { ClusterRecord } from '../../../store/state/records.js';
 import { isTooOldFor, readSnapshot, refuseNewerSnapshot } from '../../backup/snapshots/snapshot-file.js';
 import { rehearse } from '../../rehearsal/rehearse.js';
 import type { Change, Outline, Scope, Steps } from '../../runner/change.js';
+import type { LockReport } from '../locks/plan/lock-report.js';
+import { reviewLocks } from '../locks/review-locks.js';
 import { linksOf, observeForRestore, observeOrigin } from './observe.js';
 import { authWarnings, requireLoginUser } from './plan/authentication.js';
 import type { RestoreEtcd } from './plan/choose-etcd.js';
 import type { RestoreFacts, RestorePlan } from './plan/plan-restore.js';
 import { requireRestorable } from './plan/plan-restore.js';
 import { revisionsAfter, stopWatchersFirst } from './plan/revisions.js';
-import type { RestorableFile } from './restorable-file.js';
+import { editRecord, type RestorableFile, withEdits } from './restorable-file.js';
 import { recordAuth, restoreCluster } from './restore-cluster.js';
 import { observeRestoreEtcd, savePreviousEtcd } from './restore-etcd.js';
 import type { OperationResult } from './run-operation.js';
@@ -41,6 +43,8 @@ export interface FileRestore {
   readonly without: readonly string[];
   readonly bumpRevision: number | undefined;
   readonly skipHashCheck: boolean;
+  /** Restores Patroni's keys unchanged. */
+  readonly exact?: boolean;
   readonly timeoutMs: number;
 }
 
@@ -51,7 +55,12 @@ export interface ObservedRestore {
   readonly etcd: RestoreEtcd;
   readonly facts: RestoreFacts;
   readonly auth: { readonly before: KnownAuth | undefined; readonly snapshot: AuthSettings };
-  readonly tested: { readonly content: SnapshotContent } & Pick<RestorePlan, 'losses' | 'warnings'>;
+  readonly tested: {
+    /** The snapshot as it is restored, including any edits. */
+    readonly file: RestorableFile;
+    readonly content: SnapshotContent;
+    readonly locks: LockReport;
+  } & Pick<RestorePlan, 'losses' | 'warnings'>;
 }
 
 const refused = 'cannot start the restore';
@@ -72,7 +81,7 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
 
   async observe(scope: Scope): Promise<ObservedRestore> {
     const { stateDir, progress } = this.context;
-    const { file, without, bumpRevision, skipHashCheck } = this.request;
+    const { file, without, bumpRevision, skipHashCheck, exact = false } = this.request;
     const cluster = await openCluster(stateDir);
     const record = await restorableRecord(cluster);
     const reached = await scope.agents(cluster, cluster.nodeAddresses);
@@ -89,15 +98,19 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
       allowNoChecksum: skipHashCheck,
       switchesTo: etcd.change?.to.version,
       quotaBytes: effectiveQuota(cluster.topology.etcd),
-      snapshot: { ...file, content: this.tested?.content },
+      snapshot: { ...file, content: this.tested && originalContent(this.tested) },
     });
     if (this.tested === undefined) {
       requireRestorable(await progress.phase('Inspect the nodes', observeFacts), refused);
-      const content = await progress.phase(`Send the snapshot to ${nodes.join(', ')} and test it`, (report) =>
-        sendAndTest(file, links, report, etcd.change?.program),
+      const { locks, edited } = await progress.phase('Compare the leased keys', () =>
+        reviewLocks(cluster, file, exact),
       );
-      this.tested = { content, ...(await observeOrigin(cluster, file, content)) };
-    } else await resendWhereMissing(file, links, progress);
+      const sent = withEdits(file, edited);
+      const content = await progress.phase(`Send the snapshot to ${nodes.join(', ')} and test it`, (report) =>
+        sendAndTest(sent, links, report, etcd.change?.program),
+      );
+      this.tested = { file: sent, content, locks, ...(await observeOrigin(cluster, sent, content)) };
+    } else await resendWhereMissing(this.tested.file, links, progress);
     const [facts, before, snapshot] = await Promise.all([
       observeFacts(),
       expectedAuth(cluster, record),
@@ -158,7 +171,8 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
     audited: Steps,
   ): Promise<OperationResult> {
     const { cluster, record, reached, etcd, facts, tested } = observed;
-    const { file, timeoutMs } = this.request;
+    const { timeoutMs } = this.request;
+    const { file } = tested;
     const { id } = audited;
     const { change } = etcd;
     if (change !== undefined)
@@ -173,6 +187,7 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
         before: record,
         etcdVersion: etcd.version.text,
         switchTo: change?.to,
+        edited: editRecord(file, tested.locks),
         revisions: revisionsAfter(facts.revisions, tested.content.revision, bumpRevision),
         operation: { kind: 'restore', id, command: restoreCommand, nodes: [...nodes], snapshot },
       },
@@ -194,6 +209,11 @@ export async function restorableRecord(cluster: Cluster): Promise<ClusterRecord>
   )
     return record;
   return record?.readdressing === undefined ? requireBootstrappedRecord(cluster) : record;
+}
+
+/** The plan counts the lost writes from the snapshot's own revision, not from the one that an edit adds. */
+function originalContent({ file, content }: ObservedRestore['tested']): SnapshotContent {
+  return file.overlay === undefined ? content : { ...content, revision: file.backend.revision };
 }
 
 function refuseSnapshotVersion(file: RestorableFile, { version, change }: RestoreEtcd): void {

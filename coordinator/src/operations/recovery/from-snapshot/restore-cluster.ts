@@ -10,7 +10,7 @@ import type { Revisions } from './plan/revisions.js';
 import { buildRestoreRecord, buildUndoRecord, recordBefore } from './record.js';
 import { beginRecord, type OperationContext, type OperationResult, runOperation } from './run-operation.js';
 
-export interface RestoreRequest extends Pick<ClusterRecord, 'switchTo' | 'readdressing'> {
+export interface RestoreRequest extends Pick<ClusterRecord, 'switchTo' | 'readdressing' | 'edited'> {
   /** The current cluster record. */
   readonly before: ClusterRecord;
   /** The restore to run. `id` is its ID in the audit log, and `nodes` are the initial members of the new cluster. */

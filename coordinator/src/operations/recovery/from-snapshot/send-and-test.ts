@@ -2,6 +2,7 @@
  * Sends a snapshot to every participating node. Each node verifies the snapshot and runs a test restore with a
  * temporary etcd instance.
  */
+import { withOverlay } from '@etcd-agent/etcd';
 import type { SnapshotContent } from '@etcd-agent/protocol';
 import { sizeText } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
@@ -17,12 +18,14 @@ import type { RestorableFile } from './restorable-file.js';
 /** Progress is reported each time the upload advances by this many percentage points. */
 const percentStep = 10;
 
+type SentFile = Pick<RestorableFile, 'path' | 'sha256' | 'bytes' | 'overlay'>;
+
 /**
  * Uploads the snapshot to each node and runs a test restore there. Returns a summary of the snapshot's contents. Throws
  * Failure if any test fails or the results differ between nodes.
  */
 export async function sendAndTest(
-  { path, sha256, bytes }: Pick<RestorableFile, 'path' | 'sha256' | 'bytes'>,
+  { path, sha256, bytes, overlay }: SentFile,
   links: readonly NodeLink[],
   report: PhaseReport,
   /**
@@ -31,7 +34,8 @@ export async function sendAndTest(
    */
   program?: string,
 ): Promise<SnapshotContent> {
-  const file = await openLocalFile(path, { sha256, bytes });
+  const original = await openLocalFile(path, { sha256, bytes });
+  const file = overlay === undefined ? original : { ...original, read: withOverlay(original.read, overlay) };
   try {
     const tried = await runOnAllAgents(links.map(waitingWhileBusy), async (link) => {
       const { name } = link.nodeAddress;
@@ -64,15 +68,20 @@ export async function sendAndTest(
  * the file while we were waiting for confirmation.
  */
 export async function resendWhereMissing(
-  file: Pick<RestorableFile, 'path' | 'sha256' | 'bytes'>,
+  file: SentFile,
   links: readonly NodeLink[],
   progress: Progress,
 ): Promise<void> {
-  const kept = await runOnAllAgents(links, (link) => link.call('snapshot.list', {}));
-  const lacking = links.filter((_, at) => !kept[at]!.snapshots.some(({ sha256 }) => sha256 === file.sha256));
+  const lacking = await linksWithout(file, links);
   if (lacking.length === 0) return;
   const names = lacking.map(({ nodeAddress }) => nodeAddress.name).join(', ');
   await progress.phase(`Resend the missing snapshot to ${names}`, (report) =>
     sendAndTest(file, lacking, report),
   );
+}
+
+/** Returns the links to the nodes that do not store the snapshot. */
+export async function linksWithout(file: SentFile, links: readonly NodeLink[]): Promise<NodeLink[]> {
+  const kept = await runOnAllAgents(links, (link) => link.call('snapshot.list', {}));
+  return links.filter((_, at) => !kept[at]!.snapshots.some(({ sha256 }) => sha256 === file.sha256));
 }

@@ -1,5 +1,6 @@
 /** Undoes the most recent restore, using the quarantined pre-restore data. */
-import { type EtcdVersion, featuresOf } from '@etcd-agent/etcd';
+import { featuresOf } from '@etcd-agent/etcd';
+import { sameCommand } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { oldestInstalled } from '../../../cluster/agents/etcd-versions.js';
@@ -13,13 +14,14 @@ import type { ClusterRecord } from '../../../store/state/records.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import { rehearse } from '../../rehearsal/rehearse.js';
 import type { Change, Scope } from '../../runner/change.js';
-import { linksOf, observeForRestore, observeForUndo, observeRevisions } from './observe.js';
+import { patronictl } from '../locks/plan/patroni.js';
+import { linksOf, observeForUndo, observeRevisions } from './observe.js';
 import { loginUserMissingAdvice } from './plan/advice.js';
-import { combineRefusals, type RestoreFacts, requireRestorable } from './plan/plan-restore.js';
-import { planUndo, type UndoFacts, type UndoPlan } from './plan/plan-undo.js';
+import { requireUndoable, type Undo, type UndoFacts, undoRefused } from './plan/plan-undo.js';
 import { revisionsAfter, stopWatchersFirst } from './plan/revisions.js';
-import { withQuarantineSnapshot } from './quarantine-snapshot.js';
+import { type PreviousData, planUndoRestore, preparePreviousData, type UndoTarget } from './previous-data.js';
 import { bootstrappedRecord, hasMovedSince, recordBefore } from './record.js';
+import { editRecord } from './restorable-file.js';
 import { recordAuth, restoreCluster, undoRestore } from './restore-cluster.js';
 import { readPreviousEtcd } from './restore-etcd.js';
 import {
@@ -29,25 +31,41 @@ import {
   type OperationResult,
   restoreCommand,
 } from './run-operation.js';
-import { sendAndTest } from './send-and-test.js';
+import { linksWithout } from './send-and-test.js';
 
-export type ObservedUndo = Awaited<ReturnType<typeof observe>>;
-export type Undo = Extract<UndoPlan, { kind: 'undo' }>;
+export type ObservedUndo = Awaited<ReturnType<typeof observe>> & { readonly previous: PreviousData };
+
+interface UndoRequest {
+  readonly without: readonly string[];
+  /** Restores Patroni's keys unchanged. */
+  readonly exact?: boolean;
+  readonly timeoutMs: number;
+}
 
 export function undoChange(
   { stateDir, progress }: CommandContext,
-  { without, timeoutMs }: { readonly without: readonly string[]; readonly timeoutMs: number },
+  { without, exact = false, timeoutMs }: UndoRequest,
 ): Change<ObservedUndo, Undo, OperationResult> {
+  let last: ObservedUndo | undefined;
   return {
     action: loggedActions.restoreUndo,
     interruptsMembers: true,
     excludesMaintenance: true,
     duringAdoption: 'refused',
-    observe: (scope) => observe(scope, stateDir, without),
-    plan({ facts }) {
-      const plan = planUndo(facts);
-      if (plan.kind === 'undo') return plan;
-      throw new Failure({ exit: 'refused', what: undoRefused, ...combineRefusals(plan.refusals) });
+    async observe(scope) {
+      const target = await observe(scope, stateDir, without);
+      const isReusable = last !== undefined && (await isStillPrepared(last, target));
+      const previous = isReusable ? last!.previous : await preparePreviousData(target, exact, progress);
+      last = { ...target, previous };
+      return last;
+    },
+    plan(observed) {
+      const plan = requireUndoable({
+        ...observed.facts,
+        editsData: observed.previous.snapshot !== undefined,
+      });
+      if (plan.source === undefined && !exact) refuseExposedPatroni(observed);
+      return plan;
     },
     outline({ nodes, steps, losses, goesBack }, { cluster, record, of }) {
       const { name } = cluster.topology;
@@ -68,8 +86,7 @@ export function undoChange(
       const { id } = audited;
       const context = { cluster, reached, progress, audited, timeoutMs };
       const auth = await expectedAuth(cluster, record);
-      if (source !== undefined)
-        return undoByRestoring(context, { id, of, source, without, record, etcd, auth });
+      if (source !== undefined) return undoByRestoring(context, observed, id, auth);
       await recordAuth(cluster, auth, audited);
       // If the restored cluster never served requests, no client has seen its revisions, so ignore them.
       const { highest } = goesBack ? revisions : (record.revisions ?? revisions);
@@ -139,41 +156,45 @@ async function restoreOf(state: StateDir, record: ClusterRecord): Promise<string
   return undoes === undefined ? bootstrapId : restoreOf(state, await recordBefore(state, undoes));
 }
 
-export interface UndoRequest {
-  readonly id: string;
-  /** The ID of the restore to undo. */
-  readonly of: string;
-  /** The node that supplies the pre-restore data. */
-  readonly source: string;
-  readonly without: readonly string[];
-  readonly record: ClusterRecord;
-  readonly etcd: EtcdVersion;
-  readonly auth?: KnownAuth | undefined;
+/** The preparation is too slow to repeat after the prompt, unless another command has invalidated it meanwhile. */
+async function isStillPrepared(last: ObservedUndo, { record, reached, facts }: UndoTarget): Promise<boolean> {
+  const { snapshot } = last.previous;
+  if (last.record.generation !== record.generation) return false;
+  if (snapshot === undefined) return true;
+  const links = linksOf(reached, requireUndoable(facts).nodes);
+  return (await linksWithout(snapshot, links)).length === 0;
 }
 
-const undoRefused = 'cannot undo the restore';
+/** Data that is moved back cannot be edited. An undo that has already started must be able to finish. */
+function refuseExposedPatroni({ record, facts, previous: { locks } }: ObservedUndo): void {
+  const prefix = locks.patroni[0]?.prefix ?? record.edited?.pausedPatroni[0];
+  if (prefix === undefined || locks.leasedKeys.kind === 'compared' || facts.begun) return;
+  throw new Failure({
+    exit: 'refused',
+    what: `${undoRefused}: the leader key of Patroni cluster ${prefix} could return to a previous primary`,
+    cause: `the undo cannot pause Patroni: ${locks.leasedKeys.reason}`,
+    next: [
+      `${patronictl('pause --wait', prefix)}   # then stop Patroni on every host; PostgreSQL keeps running`,
+      sameCommand('--exact'),
+      'after the leader key has expired, start Patroni on the primary first',
+    ].join('\n'),
+  });
+}
 
 /**
- * Undoes a restore by taking a snapshot of the pre-restore data and restoring that snapshot in the usual way. This
- * allows the revision to be bumped past the highest one that clients have seen, which is not possible when the old data
- * directories are simply moved back. The running cluster is unaffected until its members are stopped for the restore.
+ * Undoes a restore by restoring a snapshot of the pre-restore data in the usual way. This allows the revision to be
+ * bumped past the highest one that clients have seen, which is not possible when the old data directories are simply
+ * moved back.
  */
-export async function undoByRestoring(
+async function undoByRestoring(
   context: OperationContext,
-  { id, of, source, without, record, etcd, auth }: UndoRequest,
+  observed: ObservedUndo,
+  id: string,
+  auth: KnownAuth | undefined,
 ): Promise<OperationResult> {
-  const { cluster, reached, progress } = context;
-  const plan = async (snapshot: RestoreFacts['snapshot']) => {
-    const facts = { ...(await observeForRestore(cluster, record, reached, etcd)), without, snapshot };
-    return { ...requireRestorable(facts, undoRefused), revisions: facts.revisions };
-  };
-  const tested = await progress.phase(`Take a snapshot of the pre-restore data on ${source}`, (report) =>
-    withQuarantineSnapshot(cluster.state, linksOf(reached, [source])[0]!, of, async (file) => {
-      const { nodes } = await plan({ ...file, content: undefined });
-      return { ...file, content: await sendAndTest(file, linksOf(reached, nodes), report) };
-    }),
-  );
-  const { nodes, bumpRevision, revisions } = await plan(tested);
+  const { cluster, record, of, etcd, previous } = observed;
+  const tested = previous.snapshot!;
+  const { nodes, bumpRevision, revisions } = await planUndoRestore(observed, tested);
   const snapshot = { sha256: tested.sha256, bytes: tested.bytes, bumpRevision };
   await recordAuth(cluster, auth, context.audited);
   return restoreCluster(context, {
@@ -181,6 +202,7 @@ export async function undoByRestoring(
     etcdVersion: etcd.text,
     revisions: revisionsAfter(revisions, tested.content.revision, bumpRevision),
     undoes: of,
+    edited: editRecord(tested, previous.locks),
     operation: { kind: 'restore', id, command: restoreCommand, nodes: [...nodes], snapshot },
   });
 }

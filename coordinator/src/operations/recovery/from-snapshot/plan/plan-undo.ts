@@ -5,8 +5,9 @@
 import { comparePositions, quorum, type RaftPosition } from '@etcd-agent/etcd';
 import { coordinator } from '../../../../base/advice/coordinator.js';
 import { refusals } from '../../../../base/advice/refusals.js';
+import { Failure } from '../../../../base/failure.js';
 import { nodeSilentAdvice, otherFileSystemAdvice } from './advice.js';
-import type { Refusal } from './plan-restore.js';
+import { combineRefusals, type Refusal } from './plan-restore.js';
 
 /** A node's state before a restore is undone. For an unreachable node, the `why` message includes the node name. */
 export type UndoNode = { readonly name: string } & (
@@ -54,6 +55,8 @@ export interface UndoFacts {
   readonly switchesTo?: string | undefined;
   /** Whether any peer URL has changed. If so, the pre-restore data still lists members at their old addresses. */
   readonly moved?: boolean;
+  /** Whether the previous data must be changed before clients see it, which needs a snapshot of it. */
+  readonly editsData?: boolean;
 }
 
 export type UndoPlan =
@@ -77,6 +80,16 @@ export type UndoPlan =
       readonly losses: readonly string[];
       readonly steps: readonly string[];
     };
+
+export type Undo = Extract<UndoPlan, { kind: 'undo' }>;
+
+export const undoRefused = 'cannot undo the restore';
+
+export function requireUndoable(facts: UndoFacts): Undo {
+  const plan = planUndo(facts);
+  if (plan.kind === 'undo') return plan;
+  throw new Failure({ exit: 'refused', what: undoRefused, ...combineRefusals(plan.refusals) });
+}
 
 export function planUndo(facts: UndoFacts): UndoPlan {
   const { nodes, without, former } = facts;
@@ -117,7 +130,8 @@ export function planUndo(facts: UndoFacts): UndoPlan {
   const names = wanted.map(({ name }) => name);
   const bearing = dataNodes.map(({ name }) => name);
   const served = hasServed(wanted, facts);
-  const rebuilds = facts.moved === true || (served && !facts.begun && facts.canBump);
+  const rebuilds =
+    facts.moved === true || (served && !facts.begun && (facts.canBump || facts.editsData === true));
   const source = rebuilds && facts.switchesTo === undefined ? furthest(dataNodes, needed) : undefined;
   if (facts.moved === true && source === undefined) {
     const what =

@@ -1,0 +1,80 @@
+/** Reads keys from the cluster that a restore replaces. That cluster is often broken, so a failure is only recorded. */
+import {
+  connectKeys,
+  EtcdError,
+  type KeyClient,
+  type LeaseReader,
+  leasedKey,
+  ownKeyPrefix,
+  type StoredKey,
+} from '@etcd-agent/etcd';
+import type { Cluster } from '../../../cluster/record/open-cluster.js';
+import { readAdminCredentials } from '../../../store/ca/authority.js';
+
+/** Each lease and each key takes a request, so this many take several seconds. */
+export const leasedKeysMax = 10_000;
+const deadlineMs = 5_000;
+const answerBytesMax = 32 * 1024 ** 2;
+const readsAtOnce = 16;
+
+type Client = KeyClient & LeaseReader;
+
+/** Keys are latin1 strings. */
+export class CurrentKeys {
+  /** Why the results are incomplete. */
+  problem: string | undefined;
+
+  private constructor(private readonly client: Client | undefined) {
+    if (client === undefined) this.problem = 'the current cluster serves no reads';
+  }
+
+  static async open({ state, nodeAddresses }: Cluster): Promise<CurrentKeys> {
+    const connection = { ...(await readAdminCredentials(state)), deadlineMs, answerBytesMax };
+    const clients = await Promise.all(
+      nodeAddresses.map(({ clientURL }) => connectKeys({ ...connection, endpoint: clientURL })),
+    );
+    const probes = clients.map((client) => client.read(Buffer.from(ownKeyPrefix)).then(() => client));
+    const serving = await Promise.any(probes).catch(() => undefined);
+    for (const client of clients) if (client !== serving) client.close();
+    return new CurrentKeys(serving);
+  }
+
+  /** Lists the leased keys that `select` accepts. */
+  async leased(select: (key: string) => boolean): Promise<string[]> {
+    const keys: string[] = [];
+    await this.attempt(async (client) => {
+      let leases = 0;
+      for await (const lease of client.listLeases()) {
+        leases += 1;
+        for (const key of lease.keys.map(leasedKey)) if (select(key)) keys.push(key);
+        if (Math.max(leases, keys.length) <= leasedKeysMax) continue;
+        this.problem = `the cluster has more than ${leasedKeysMax} leases or leased keys`;
+        return;
+      }
+    });
+    return keys.slice(0, leasedKeysMax);
+  }
+
+  /** Passes the keys that exist to `take`. */
+  async read(keys: readonly string[], take: (stored: StoredKey) => void): Promise<void> {
+    await this.attempt(async (client) => {
+      for (let at = 0; at < keys.length; at += readsAtOnce) {
+        const reads = keys.slice(at, at + readsAtOnce).map((key) => client.read(Buffer.from(key, 'latin1')));
+        for (const stored of await Promise.all(reads)) if (stored !== undefined) take(stored);
+      }
+    });
+  }
+
+  close(): void {
+    this.client?.close();
+  }
+
+  private async attempt(act: (client: Client) => Promise<void>): Promise<void> {
+    try {
+      if (this.client !== undefined) await act(this.client);
+    } catch (error) {
+      if (!(error instanceof EtcdError)) throw error;
+      this.problem = error.message;
+    }
+  }
+}

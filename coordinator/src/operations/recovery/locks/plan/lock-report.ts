@@ -1,0 +1,87 @@
+/** Describes the effect of a restore on locks, for its plan and its result. */
+import { type Note, nextStep } from '../../../../base/advice/next-step.js';
+import type { LeasedKeys } from './leased-keys.js';
+import { type PatroniCluster, patronictl } from './patroni.js';
+
+export interface LockReport {
+  readonly leasedKeys: LeasedKeys;
+  readonly patroni: readonly PatroniCluster[];
+}
+
+export const noLockChanges: LockReport = {
+  leasedKeys: { kind: 'compared', changed: [], recreated: [], deleted: [] },
+  patroni: [],
+};
+
+const shownKeysMax = 10;
+
+export function lockLines({ leasedKeys, patroni }: LockReport): string[] {
+  return [...leasedKeyLines(leasedKeys), ...patroni.flatMap(patroniLines)];
+}
+
+export function pausedPrefixes({ patroni }: LockReport): string[] {
+  return patroni.filter(({ action }) => action === 'pause').map(({ prefix }) => prefix);
+}
+
+export function resumeNotes(prefixes: readonly string[]): Note[] {
+  return prefixes.flatMap((prefix) => [
+    `Patroni cluster ${prefix} is paused: it neither fails over nor elects a primary until you resume it`,
+    nextStep(
+      `${patronictl('list', prefix)}   # on a database host; wait until the last primary is listed as running\n${patronictl('resume', prefix)}`,
+    ),
+  ]);
+}
+
+function leasedKeyLines(keys: LeasedKeys): string[] {
+  if (keys.kind === 'unknown')
+    return [
+      `warning: cannot compare the leased keys, so a lock may change its holder: ${keys.reason}`,
+      ...keyList('leased keys that may change', keys.keys),
+    ];
+  const lines = [
+    ...keyList('leased keys that get their previous value', keys.changed),
+    ...keyList('leased keys that are recreated', keys.recreated),
+    ...keyList('leased keys that are deleted', keys.deleted),
+  ];
+  if (lines.length === 0) return [];
+  return ['warning: leased keys change; if an application uses one as a lock, its holder changes', ...lines];
+}
+
+function keyList(title: string, keys: readonly string[]): string[] {
+  if (keys.length === 0) return [];
+  const omitted = keys.length - shownKeysMax;
+  return [
+    `  ${title}:`,
+    ...keys.slice(0, shownKeysMax).map((key) => `    ${key}`),
+    ...(omitted > 0 ? [`    and ${omitted} more; --dry-run -o json lists them`] : []),
+  ];
+}
+
+function patroniLines(cluster: PatroniCluster): string[] {
+  const { prefix, currentLeader, restoredLeader, action, deletedKeys } = cluster;
+  const title = `Patroni cluster ${prefix} (leader now: ${currentLeader ?? 'unknown'}; in the restored data: ${restoredLeader ?? 'none'})`;
+  const without = deletedKeys.length === 0 ? '' : `, without these keys: ${deletedKeys.join(', ')}`;
+  const pause = patronictl('pause --wait', prefix);
+  switch (action) {
+    case 'pause':
+      return [
+        title,
+        `  will be restored paused${without}`,
+        '  no replica is promoted, and a running primary takes the leader key; --exact turns this off',
+        ...(currentLeader === null
+          ? []
+          : [`  to keep the primary writable while etcd is stopped, first run: ${pause}`]),
+      ];
+    case 'unlock':
+      return [
+        title,
+        `  will be restored unpaused${without}`,
+        `  warning: it has no valid config key, so the restore cannot pause it; first run: ${pause}`,
+      ];
+    case 'exact':
+      return [
+        title,
+        '  warning: its keys are restored exactly, which can promote a replica and LOSE COMMITTED ROWS',
+      ];
+  }
+}

@@ -1,0 +1,72 @@
+/** The plans of `restore` and `restore undo` name the locks that move. hosts/patroni-restore runs real Patroni. */
+import { readFileSync } from 'node:fs';
+import { beforeAll, expect, test } from 'vitest';
+import { expectExit, rotatingEtcd } from '../support/index.js';
+import { RestoreWorld } from '../worlds/loopback/restore-tests.js';
+
+let world: RestoreWorld;
+let lease = '';
+
+const putLeased = (key: string, value: string) => world.etcdctl('put', key, value, `--lease=${lease}`);
+const get = async (key: string) => (await world.etcdctl('get', key, '--print-value-only')).trim();
+const planOf = async (argument: string) =>
+  JSON.parse((await world.cluster.must(['restore', argument, '--dry-run', '-o', 'json'])).stdout);
+
+beforeAll(async () => {
+  world = await RestoreWorld.start(rotatingEtcd('3.4.23', '3.7.5'));
+  lease = (await world.etcdctl('lease', 'grant', '3600')).split(' ')[1]!;
+  return () => world.healing.close();
+});
+
+test('the plans of a restore and its undo name the leased keys that change, and print no value', async () => {
+  for (const key of ['same', 'moved', 'released', 'unleased', '/registry/events/a'])
+    await putLeased(key, 'secret-1');
+  await world.put('leased-later', 'secret-1');
+  await world.etcdctl('snapshot', 'save', world.file);
+  for (const key of ['moved', 'new\nlock', 'leased-later', '/registry/events/a'])
+    await putLeased(key, 'secret-2');
+  await world.put('unleased', 'secret-2');
+  await world.etcdctl('del', 'released');
+
+  const changed = ['leased-later', 'moved', 'unleased'];
+  expect(await planOf(world.file)).toMatchObject({
+    leasedKeys: { kind: 'compared', changed, recreated: ['released'], deleted: ['new\\x0alock'] },
+    patroni: [],
+  });
+  const restored = await world.restore();
+  expectExit(restored, 0);
+  expect(restored.stderr).toMatch(/previous value:\s+leased-later\s+moved\s+unleased\n/);
+  expect(restored.stderr).not.toMatch(/secret|patronictl/);
+  expect((await planOf('undo')).leasedKeys).toEqual({
+    kind: 'compared',
+    changed,
+    recreated: ['new\\x0alock'],
+    deleted: ['released'],
+  });
+});
+
+test('an interrupted restore of Patroni keys resumes with the same command, and prints how to resume Patroni', async () => {
+  await world.put('/service/db/initialize', '7312345678901234567');
+  await world.put('/service/db/config', '{"ttl":30}');
+  await putLeased('/service/db/leader', 'pg1');
+  await world.etcdctl('snapshot', 'save', world.file);
+  const saved = readFileSync(world.file);
+  await putLeased('/service/db/leader', 'pg2');
+
+  const killed = await world.interruptAt(['restore', world.file, '--yes', '--confirm', 'test'], 'Stop etcd');
+  expect(killed.signal).toBe('SIGKILL');
+  expect(killed.stderr).toContain('/service/db/ (leader now: pg2; in the restored data: pg1)');
+  expect(killed.stderr).not.toContain('from another cluster');
+  expectExit(await world.restore(), 0, 'patronictl resume db');
+  expect(await get('/service/db/leader')).toBe('');
+  expect(await get('/service/db/config')).toBe('{"ttl":30,"pause":true}');
+  expect(readFileSync(world.file).equals(saved)).toBe(true);
+});
+
+test('restore undo --exact returns the leader key and the configuration unchanged', async () => {
+  const undone = await world.undo('--exact');
+  expectExit(undone, 0, 'LOSE COMMITTED ROWS');
+  expect(undone.stderr).not.toContain('patronictl resume');
+  expect(await get('/service/db/leader')).toBe('pg2');
+  expect(await get('/service/db/config')).toBe('{"ttl":30}');
+});
