@@ -20,7 +20,7 @@ export function lockLines({ leasedKeys, patroni }: LockReport): string[] {
 }
 
 export function pausedPrefixes({ patroni }: LockReport): string[] {
-  return patroni.filter(({ action }) => action === 'pause').map(({ prefix }) => prefix);
+  return patroni.filter(({ mode }) => mode === 'pause').map(({ prefix }) => prefix);
 }
 
 export function resumeNotes(prefixes: readonly string[]): Note[] {
@@ -58,11 +58,11 @@ function keyList(title: string, keys: readonly string[]): string[] {
 }
 
 function patroniLines(cluster: PatroniCluster): string[] {
-  const { prefix, currentLeader, restoredLeader, action, deletedKeys } = cluster;
+  const { prefix, currentLeader, restoredLeader, mode, deletedKeys } = cluster;
   const title = `Patroni cluster ${prefix} (leader now: ${currentLeader ?? 'unknown'}; in the restored data: ${restoredLeader ?? 'none'})`;
   const without = deletedKeys.length === 0 ? '' : `, without these keys: ${deletedKeys.join(', ')}`;
   const pause = patronictl('pause --wait', prefix);
-  switch (action) {
+  switch (mode) {
     case 'pause':
       return [
         title,

@@ -23,12 +23,12 @@ it('a Patroni cluster is restored paused, without the keys that name a primary o
     failsafe: '{}',
   };
   expect(plan(restored, { leader: 'pg2', config: '{"b":1}' })).toMatchObject({
-    action: 'pause',
+    mode: 'pause',
     currentLeader: 'pg2',
     restoredLeader: 'pg1',
     edits: ['leader=', 'sync=', 'failover=', 'failsafe=', 'config={"a":9007199254740993,"pause":true}'],
   });
-  expect(plan(restored, {}, true)).toMatchObject({ action: 'exact', edits: [] });
+  expect(plan(restored, {}, true)).toMatchObject({ mode: 'exact', edits: [] });
 });
 
 it.each(['true', 'false', 'null'])('a configuration with "pause":%s ends up paused', (value) => {
@@ -41,7 +41,7 @@ it('a Patroni cluster that is newer than the snapshot is paused with its current
 });
 
 it.each(['{}', '{"a":', '[1]', ''])('the unusable configuration %j is not rewritten', (config) => {
-  expect(plan({ config, leader: 'pg1' })).toMatchObject({ action: 'unlock', edits: ['leader='] });
+  expect(plan({ config, leader: 'pg1' })).toMatchObject({ mode: 'unlock', edits: ['leader='] });
 });
 
 it.each([

@@ -16,7 +16,7 @@ export interface PatroniCluster {
   readonly currentLeader: string | null;
   readonly restoredLeader: string | null;
   /** `unlock` only deletes the election keys, because there is no configuration in which to record a pause. */
-  readonly action: 'pause' | 'unlock' | 'exact';
+  readonly mode: 'pause' | 'unlock' | 'exact';
   readonly deletedKeys: readonly string[];
 }
 
@@ -56,7 +56,7 @@ export function planPatroni({ prefixes, current, restored, exact }: PatroniFacts
     const configKey = `${prefix}config`;
     // A Patroni cluster that is newer than the snapshot loses its leader key too, so it also needs the pause.
     const config = pausedConfig(restored.get(configKey)) ?? pausedConfig(current.get(configKey));
-    const action = exact ? 'exact' : config === undefined ? 'unlock' : 'pause';
+    const mode = exact ? 'exact' : config === undefined ? 'unlock' : 'pause';
     const deletedKeys = exact ? [] : electionKeys.filter((name) => restored.has(prefix + name));
     for (const name of deletedKeys) edits.push({ kind: 'delete', key: bytesOf(prefix + name) });
     if (!exact && config !== undefined)
@@ -65,7 +65,7 @@ export function planPatroni({ prefixes, current, restored, exact }: PatroniFacts
       prefix: keyText(bytesOf(prefix)),
       currentLeader: leaderIn(current, prefix),
       restoredLeader: leaderIn(restored, prefix),
-      action,
+      mode,
       deletedKeys,
     });
   }
