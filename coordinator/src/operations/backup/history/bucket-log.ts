@@ -11,11 +11,11 @@ import {
   segmentNamePrefix,
   unbrokenAfter,
 } from '@etcd-agent/etcd';
-import type { Bucket, RemoteSnapshot, SnapshotDescription, StoredObject } from '@etcd-agent/offsite';
+import type { Bucket, RemoteSnapshot, StoredObject } from '@etcd-agent/offsite';
 import { isOffsiteError, logPrefix } from '@etcd-agent/offsite/formats';
-import { historyOf } from '@etcd-agent/protocol';
 import { runAgain } from '../../../base/advice/retry.js';
 import { Failure, type Remedy } from '../../../base/failure.js';
+import { type DescribedSnapshot, describeSnapshot } from '../snapshots/sources/bucket-backups.js';
 import { readFailure } from '../snapshots/sources/read-failure.js';
 import type { LocatedRange } from './plan/windows.js';
 
@@ -27,25 +27,12 @@ const listedBasesMax = 64;
 
 export class BucketLog {
   constructor(
-    private readonly bucket: Bucket,
+    readonly bucket: Bucket,
     private readonly cluster: string,
   ) {}
 
-  /** Returns undefined if the snapshot is incomplete or its description is unusable. */
-  async describe({
-    name,
-    complete,
-  }: RemoteSnapshot): Promise<(SnapshotDescription & { readonly history: string }) | undefined> {
-    if (!complete) return undefined;
-    const { readDescription } = await import('@etcd-agent/offsite');
-    const description = await readDescription(this.bucket, this.cluster, name).catch((error: unknown) => {
-      if (isOffsiteError(error) && ['notFound', 'damagedObject', 'archived'].includes(error.kind))
-        return undefined;
-      throw readFailure(error, `cannot read the description of s3:${name}`);
-    });
-    if (description === undefined) return undefined;
-    const { incarnationId: bootstrapId = '', clusterId = '' } = description;
-    return { ...description, history: historyOf({ bootstrapId, clusterId }) };
+  describe(snapshot: RemoteSnapshot): Promise<DescribedSnapshot | undefined> {
+    return describeSnapshot(this.bucket, this.cluster, snapshot);
   }
 
   /** Returns undefined unless the log can continue this snapshot. */

@@ -9,9 +9,12 @@ import {
 import type { RemoteSnapshot } from '@etcd-agent/offsite';
 import { timeText } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
+import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import { localTimeText } from '../../../base/moments.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
+import { type LatestHistory, latestHistory } from '../snapshots/sources/latest-history.js';
+import { predatesRestoreText } from '../snapshots/sources/plan/remote-snapshot.js';
 import type { BucketBase, BucketLog, RemoteSegment } from './bucket-log.js';
 import {
   abandonedAdvice,
@@ -32,6 +35,8 @@ export interface Source {
   readonly base: BucketBase;
   readonly chain: readonly RemoteSegment[];
   readonly point: Point;
+  /** Doubts about the history or the point, which the plan must show. */
+  readonly warnings?: readonly string[];
 }
 
 export type ReadSegment = (
@@ -51,11 +56,17 @@ export interface Search {
 export async function findSource(cluster: Cluster, search: Search, wanted: string): Promise<Source> {
   const { log, read, request } = search;
   const { until } = request;
-  const current = await currentHistory(cluster);
   const snapshots = search.snapshots.filter(({ name }) => wanted === 'latest' || name === wanted);
-  const isWanted = ({ history }: { history: string }) => wanted !== 'latest' || history === current;
   const isPast = ({ atMs, revision }: Pick<SegmentName, 'atMs' | 'revision'>) =>
     until.kind === 'time' ? atMs > until.atMs : until.kind === 'revision' && revision > until.revision;
+  const commandFor = (snapshot: string) => withBase(request, snapshot);
+  const latest =
+    wanted === 'latest'
+      ? await latestHistory(cluster, log.bucket, snapshots, { commandFor, isPast })
+      : undefined;
+  const current = latest?.history ?? (await currentHistory(cluster));
+  const isWanted = ({ history }: { history: string }) => wanted !== 'latest' || history === current;
+  const warnings = latest?.warning === undefined ? [] : [latest.warning];
   let point = until.kind === 'time' ? undefined : revisionPoint(until);
   for (const snapshot of snapshots.filter(
     ({ takenAt, revision }) => !isPast({ atMs: Date.parse(takenAt), revision }),
@@ -70,16 +81,17 @@ export async function findSource(cluster: Cluster, search: Search, wanted: strin
     const { target } = point!;
     if (target === 'end') {
       await refuseOutdatedEnd(log, snapshots, range);
-      return { base, chain, point: { target, resolvedMs: Date.parse(range.until.at) } };
+      return { base, chain, point: { target, resolvedMs: Date.parse(range.until.at) }, warnings };
     }
     const needed = [{ ...base.from, last: base.index }, ...chain].findIndex(
       ({ revision, last }) =>
         revision > target.revision || (revision === target.revision && last >= target.index),
     );
-    return { base, chain: needed === -1 ? chain : chain.slice(0, needed), point: point! };
+    return { base, chain: needed === -1 ? chain : chain.slice(0, needed), point: point!, warnings };
   }
   const all = windowsOf(await log.ranges(snapshots), current);
   const windows = all.filter(isWanted);
+  if (until.kind === 'end' && windows.length === 0) await refuseOtherHistory(search, latest);
   point ??= {
     target: { revision: 0, index: 0 },
     ...(until.kind === 'time' && { at: new Date(until.atMs).toISOString() }),
@@ -104,6 +116,21 @@ export async function olderBaseAdvice(
   return older?.history === base.history
     ? { next: `${withBase(request, `s3:${older.name}`)}   # replays from the previous snapshot` }
     : { next: `${coordinator()} snapshot list` };
+}
+
+/** Names the newest snapshot if the current history has none. */
+async function refuseOtherHistory(
+  { log, request }: Search,
+  latest: LatestHistory | undefined,
+): Promise<void> {
+  const newest = latest?.snapshots.find(({ complete }) => complete);
+  const base = newest && (await log.baseOf(newest));
+  if (base === undefined || base.history === latest?.history) return;
+  throw new Failure({
+    exit: 'refused',
+    what: `s3:${base.name} ${predatesRestoreText}`,
+    ...refusals.latestPredatesRestore({ command: withBase(request, `s3:${base.name}`) }),
+  });
 }
 
 /** The log stays in the bucket after archiving is disabled, and its end is then older than the newest snapshot. */

@@ -22,14 +22,14 @@ import { onFirstThatWorks, type Replayed } from './from-hosts.js';
 const limits = { idleMs: 15_000, attempts: 3 };
 const concurrentReads = 8;
 
-/** @param wanted a snapshot's name in the bucket, or `latest` for the best one of the current history */
+/** @param wanted a snapshot's name in the bucket, or `latest` for the best one of the newest history */
 export async function replayFromBucket(
   context: CommandContext,
   cluster: Cluster,
   { links }: Reached,
   request: UntilRequest,
   wanted: string,
-): Promise<Replayed> {
+): Promise<Replayed & Pick<Source, 'warnings'>> {
   const { progress } = context;
   const keys = await readDecryptionKeys(request.recoveryFile, 'the log in the bucket');
   const { source, read, ifDamaged } = await progress.phase('Find the log in the bucket', async () => {
@@ -37,7 +37,7 @@ export async function replayFromBucket(
     const source = await findSource(cluster, search, wanted);
     return { source, read: search.read, ifDamaged: await olderBaseAdvice(search, source.base) };
   });
-  const { base, point } = source;
+  const { base, point, warnings = [] } = source;
   const argument = `s3:${base.name}`;
   const snapshot = await locateInBucket(
     context,
@@ -59,7 +59,7 @@ export async function replayFromBucket(
         { sha256, uploaded, target: point.target },
         historyLimits.replayMsMax,
       );
-      return { ...replayed, link, base: argument, point };
+      return { ...replayed, link, base: argument, point, warnings };
     } finally {
       await link.call('snapshot.forget', { sha256 }).catch(() => {});
     }

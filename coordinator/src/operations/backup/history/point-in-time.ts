@@ -21,6 +21,8 @@ export interface ResolvedUntil {
   readonly revision: string;
   /** A time at which the revision was current. Null if a revision was requested. */
   readonly at: string | null;
+  /** Omitted if there are none. */
+  readonly warnings?: readonly string[];
 }
 
 export interface ReplayedFile {
@@ -39,13 +41,24 @@ export function withPointInTime<T>(
 ): Promise<T> {
   pinTime(request.until);
   return withHistoryAgents(cluster, async (reached) => {
-    const { link, snapshot, revision, base: name, point } = await replay(context, cluster, reached, request);
+    const {
+      link,
+      snapshot,
+      revision,
+      base: name,
+      point,
+      warnings = [],
+    } = await replay(context, cluster, reached, request);
     if (request.until.kind === 'end') pinOption('--until', String(revision));
     return withPlaintext(context, { ...storedOnAgent(link, snapshot), name }, async (path) => {
       // A restore must send its own copy, because this one is deleted when the connection closes.
       await link.call('snapshot.forget', { sha256: snapshot.sha256 }).catch(() => {});
       for (const each of reached.links) each.close();
-      return use({ name, path, until: resolvedUntil(request.until, revision, point) });
+      const until = {
+        ...resolvedUntil(request.until, revision, point),
+        ...(warnings.length > 0 && { warnings }),
+      };
+      return use({ name, path, until });
     });
   });
 }
@@ -63,10 +76,12 @@ export function resolvedUntil({ typed }: Moment, revision: number, { resolvedMs 
   };
 }
 
-export function untilText({ requested, revision, at }: ResolvedUntil): string {
-  return at === null
-    ? `the target is revision ${revision}`
-    : `--until ${requested} is revision ${revision}, the state at ${localTimeText(at)}`;
+export function untilText({ requested, revision, at, warnings = [] }: ResolvedUntil): string {
+  const target =
+    at === null
+      ? `the target is revision ${revision}`
+      : `--until ${requested} is revision ${revision}, the state at ${localTimeText(at)}`;
+  return [...warnings.map((line) => `warning: ${line}`), target].join('\n  ');
 }
 
 async function replay(
@@ -74,7 +89,7 @@ async function replay(
   cluster: Cluster,
   reached: Reached,
   request: UntilRequest,
-): Promise<Replayed> {
+): Promise<Replayed & Pick<ResolvedUntil, 'warnings'>> {
   const { argument, recoveryFile, until } = request;
   const parsed = parseSnapshotArgument(
     argument ?? 'latest',

@@ -11,6 +11,7 @@ import { readLostCluster } from '../../../../cluster/record/finished-record.js';
 import { type Cluster, readClusterRecord } from '../../../../cluster/record/open-cluster.js';
 import { clusterIdentity, listBucket } from './bucket-snapshots.js';
 import { type DecryptionKeys, readDecryptionKeys } from './decryption-keys.js';
+import { latestHistory } from './latest-history.js';
 import type { LocatedSnapshot } from './located-snapshot.js';
 import {
   isFromOtherCluster,
@@ -39,7 +40,11 @@ export async function locateInBucket(
     listBucket(cluster, { credentialsFile, recorded, limits }),
   );
   const ours = await clusterIdentity(cluster);
-  const selection = selectRemote(snapshots, wanted);
+  const commandFor = (other: string) => sameCommandWith(argument, other);
+  const latest =
+    wanted === 'latest' ? await latestHistory(cluster, open(limits), snapshots, { commandFor }) : undefined;
+  if (latest?.warning !== undefined) terminal.show(`warning: ${latest.warning}`);
+  const selection = selectRemote(latest?.snapshots ?? snapshots, wanted);
   if (selection === undefined)
     throw new Failure({
       exit: wanted === 'latest' ? 'failed' : 'usage',
@@ -83,7 +88,8 @@ export async function locateInBucket(
       `has ${snapshot.encryptedBytes} bytes, but its description says ${encryptedBytes}`,
       altered,
     );
-  const doubt = doubtAbout(snapshot, description, isFromOtherCluster(description, ours));
+  const isUnknown = latest?.warning === undefined && isFromOtherCluster(description, ours);
+  const doubt = doubtAbout(snapshot, description, isUnknown);
   if (doubt !== undefined && wanted === 'latest')
     throw new Failure({
       exit: 'refused',
@@ -124,9 +130,10 @@ function nameOf({ name }: RemoteSnapshot): string {
 function doubtAbout(
   snapshot: RemoteSnapshot,
   description: SnapshotDescription,
-  isOther: boolean,
+  isUnknown: boolean,
 ): string | undefined {
-  if (isOther) return `is from another cluster, which is called ${description.cluster}`;
+  if (isUnknown)
+    return `is from another cluster called ${description.cluster}, or from a restore that the coordinator state does not record`;
   if (description.testRestore === 'failed') return 'failed its test restore';
   if (isPostdated(snapshot)) return `is dated later than its upload at ${snapshot.modifiedAt}`;
   return undefined;
