@@ -13,6 +13,32 @@ export function parseDuration(text: string): number | undefined {
   return Math.round(parts.reduce((sum, [, amount, unit]) => sum + Number(amount) * units[unit as Unit], 0));
 }
 
+const yearMs = 365.25 * units.d;
+const spanUnits: readonly (readonly [names: RegExp, ms: number])[] = [
+  [/^(usec|[uµμ]s)$/, 0.001],
+  [/^(msec|ms)$/, units.ms],
+  [/^(seconds?|secs?|s|)$/, units.s],
+  [/^(minutes?|mins?|m)$/, units.m],
+  [/^(hours?|hrs?|h)$/, units.h],
+  [/^(days?|d)$/, units.d],
+  [/^(weeks?|w)$/, 7 * units.d],
+  [/^(months?|M)$/, yearMs / 12],
+  [/^(years?|y)$/, yearMs],
+];
+
+/** Parses a time span of systemd.time(7), such as `1 hour 30min`. Returns undefined if the text is invalid. */
+export function parseTimeSpan(text: string): number | undefined {
+  const parts = [...text.matchAll(/ ?(\d*\.\d+|\d+)(?![.\d]) ?(\p{L}*)/guy)];
+  if (parts.length === 0 || parts.map(([part]) => part).join('') !== text) return undefined;
+  let totalMs = 0;
+  for (const [, amount, unit] of parts) {
+    const unitMs = spanUnits.find(([names]) => names.test(unit!))?.[1];
+    if (unitMs === undefined) return undefined;
+    totalMs += Number(amount) * unitMs;
+  }
+  return totalMs;
+}
+
 /**
  * Rewrites a duration with a single unit that etcd and cfssl understand: `7d` becomes `168h`. Returns the text unchanged
  * if it already has that form or is not a duration.

@@ -1,5 +1,7 @@
 /** Parses and formats the points in time that `--until` and `--since` accept. */
-import { parseDuration } from './durations.js';
+import { parseTimeSpan } from './durations.js';
+import { timeFields, wallClockMs } from './time-formats.js';
+import { localZone, parseZone } from './time-zones.js';
 
 export type Moment = { readonly typed: string } & (
   | { readonly kind: 'time'; readonly atMs: number }
@@ -7,52 +9,63 @@ export type Moment = { readonly typed: string } & (
   | { readonly kind: 'end' }
 );
 
-const timePattern =
-  /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)? ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?)?$/i;
 const dayMs = 86_400_000;
+const printableMsMax = Date.UTC(9999, 0);
 
 /** A time without a zone is local. Throws RangeError with a message for the operator. */
 export function parseMoment(typed: string, nowMs: number): Moment {
-  const text = typed.trim();
+  const text = typed.trim().replace(/\s+/g, ' ');
   if (text.toLowerCase() === 'end') return { typed, kind: 'end' };
   if (/^[1-9]\d{0,14}$/.test(text)) return { typed, kind: 'revision', revision: Number(text) };
-  const agoMs = parseDuration(text.replace(/^-| ago$/, ''));
-  const atMs = agoMs === undefined ? parseTime(text) : nowMs - agoMs;
+  const atMs = Math.floor(parseRelative(text, nowMs) ?? parseTime(text, nowMs));
   if (atMs > nowMs)
-    throw new RangeError(`${localTimeText(atMs)} is in the future; it is now ${localTimeText(nowMs)}.`);
+    throw new RangeError(
+      `${atMs > printableMsMax ? text : localTimeText(atMs)} is in the future; it is now ${localTimeText(nowMs)}.`,
+    );
   return { typed, kind: 'time', atMs: Math.max(0, atMs) };
 }
 
-function parseTime(text: string): number {
-  const [, date, hour = '0', minute = '00', second = '00', fraction = '', zone] =
-    timePattern.exec(text) ?? [];
-  const asUtc = `${date}T${hour.padStart(2, '0')}:${minute}:${second}.${fraction.padEnd(3, '0').slice(0, 3)}Z`;
-  const offset = zone
-    ?.replace(/^(Z|UTC)$/i, '+00')
-    .replace(/^(...):?(..)?$/, (_, hours, minutes = '00') => `${hours}:${minutes}`);
-  const ms = Date.parse(asUtc.replace('Z', offset ?? 'Z'));
-  if (new Date(asUtc).toJSON() !== asUtc || Number.isNaN(ms))
+/** Parses a time that is relative to the present or to the epoch. */
+function parseRelative(text: string, nowMs: number): number | undefined {
+  if (text.toLowerCase() === 'now') return nowMs;
+  if (text.toLowerCase() === 'epoch') return 0;
+  const marker = /^[-+@]| ago$| left$/.exec(text)?.[0] ?? '';
+  const spanMs = parseTimeSpan(text.replace(marker, ''));
+  if (spanMs === undefined) return undefined;
+  if (marker === '@') return spanMs;
+  if (marker === '+' || marker === ' left') return nowMs + spanMs;
+  if (marker !== '') return nowMs - spanMs;
+  // Only a marker shows that systemd's syntax is meant, in which M is a month and 1h30 has 30 seconds.
+  if (text.includes('M')) throw new RangeError('The unit M is ambiguous. Use min or months.');
+  return /\d( \d|$)/.test(text) ? undefined : nowMs - spanMs;
+}
+
+function parseTime(text: string, nowMs: number): number {
+  const fields = timeFields(text);
+  const zone = fields.zone === undefined ? localZone() : parseZone(fields.zone);
+  if (zone === undefined)
     throw new RangeError(
-      'Expected a time such as 2026-12-26T10:04:05Z or "2026-12-26 10:04", an age such as 10m, or a revision.',
+      `TZ=${process.env.TZ} is not a known time zone. Correct it, or add a zone such as UTC or +01:00 to the time.`,
     );
-  if (zone !== undefined) return ms;
-  const candidates = new Set([ms - dayMs, ms + dayMs].map((near) => ms - offsetMs(near)));
-  const [only, other] = [...candidates].filter((each) => each + offsetMs(each) === ms);
+  const wallMs = wallClockMs(fields, nowMs + zone(nowMs));
+  const candidates = [...new Set([wallMs - dayMs, wallMs + dayMs].map((near) => wallMs - zone(near)))];
+  const [only, other] = candidates.filter((each) => each + zone(each) === wallMs);
   if (only !== undefined && other === undefined) return only;
   throw new RangeError(
-    `This local time ${only === undefined ? 'was skipped' : 'occurred twice'} when the clocks changed. Use ${[...candidates].map(localTimeText).join(' or ')}.`,
+    `This local time ${only === undefined ? 'was skipped' : 'occurred twice'} when the clocks changed. Use ${candidates.map((each) => timeText(each, zone(each))).join(' or ')}.`,
   );
 }
 
 /** Formats a time in the local zone, rounded down to the second, as `parseMoment` accepts it. */
 export function localTimeText(at: number | string): string {
-  const ms = new Date(at).getTime();
-  const offset = offsetMs(ms);
-  const zone =
-    offset === 0 ? 'Z' : `${offset < 0 ? '-' : '+'}${new Date(Math.abs(offset)).toISOString().slice(11, 16)}`;
-  return `${new Date(ms + offset).toISOString().slice(0, 19)}${zone}`;
+  const atMs = new Date(at).getTime();
+  return timeText(atMs, localZone()?.(atMs) ?? 0);
 }
 
-function offsetMs(atMs: number): number {
-  return -new Date(atMs).getTimezoneOffset() * 60_000;
+function timeText(atMs: number, exactOffsetMs: number): string {
+  // The printed offset has no seconds.
+  const offsetMs = exactOffsetMs - (exactOffsetMs % 60_000);
+  const size = new Date(Math.abs(offsetMs)).toISOString().slice(11, 16);
+  const zone = offsetMs === 0 ? 'Z' : `${offsetMs < 0 ? '-' : '+'}${size}`;
+  return `${new Date(atMs + offsetMs).toISOString().slice(0, 19)}${zone}`;
 }
