@@ -135,6 +135,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/integration/password-login.test.ts': 130,
   'test/integration/plaintext.test.ts': 450,
   'test/integration/playground.test.ts': 280,
+  'test/integration/undo.test.ts': 90,
   'test/integration/point-in-time.test.ts': 450,
   'test/integration/prometheus-rules.test.ts': 40,
   'test/integration/prometheus.test.ts': 220,

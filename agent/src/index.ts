@@ -11,6 +11,13 @@ import type { ProcessIdentity } from '@etcd-agent/platform';
 export const agentCore = () => import('./core.js');
 export type * from './core.js';
 
+/** Lazily loads the code that groups key changes, for the property test of the undo. */
+export const changeListing = async () => ({
+  ...(await import('./backup/history/changes/plan/authors.js')),
+  ...(await import('./backup/history/changes/plan/change-list.js')),
+  ...(await import('./backup/history/changes/plan/leased-deletes.js')),
+});
+
 /** Path of the executable in the etcd-agent package. */
 const installedProgram = '/usr/bin/etcd-agent';
 

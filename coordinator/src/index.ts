@@ -25,6 +25,14 @@ export const liveSamples = async () => (await import('./testing/live-samples.js'
 /** Lazily loads the generator of the Prometheus files, so that their rules can be tested without a cluster. */
 export const monitoringFiles = () => import('./operations/upkeep/monitoring/generated-files.js');
 
+/** Lazily loads the code that prints and plans the undo of a delete, for its property test. */
+export const deleteUndo = async () => ({
+  ...(await import('./cli/commands/upkeep/data-log.js')),
+  ...(await import('./operations/upkeep/history/plan/undo.js')),
+  ...(await import('./operations/upkeep/keys/key-difference.js')),
+  ...(await import('./operations/upkeep/keys/plan/restore-plan.js')),
+});
+
 export { silentContext } from './base/context.js';
 export type * from './cluster/live/document.js';
 export type * from './operations/rolling/core.js';

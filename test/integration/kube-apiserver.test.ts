@@ -107,9 +107,11 @@ else
     await world.expectWritesAndCompaction();
     expect(await objects()).toEqual([]);
 
-    const log = await world.must('coordinator data log /registry/configmaps/shop/ --since 1h');
+    const log = await world.must('coordinator data log /registry/configmaps/shop/');
     expectExit(log, 0, 'to undo the delete of 8 keys');
-    await world.must(`${/^to undo [^:]+: (.* data restore .* --until \d+)$/m.exec(log.stderr)![1]} --yes`);
+    await world.must(
+      `${/^to undo [^:]+: (.* data restore .* --deleted [\d-]+)$/m.exec(log.stderr)![1]} --yes`,
+    );
     expect(await objects()).toEqual(before);
     await world.expectWritesAndCompaction();
   });

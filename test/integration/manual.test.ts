@@ -53,6 +53,8 @@ const tried = new Set([
   'adopt finish',
   // test/integration/data-restore.test.ts and point-in-time.test.ts.
   'data log /app/',
+  'data restore /app/ --deleted 71-90 --dry-run --keys',
+  'data restore /app/ --deleted 71-90',
   'data restore /app/ --until 10m',
   'data restore /app/ --from NODE:NAME --until "2026-12-26 10:04"',
   'data restore PREFIX --until N --dry-run',

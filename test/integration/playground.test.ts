@@ -334,7 +334,7 @@ describe('demo', () => {
     expect(report.writes).toMatchObject({ found: report.writes.acknowledged, missing: [] });
     expect(outcome.stderr).toMatch(/\d\d:\d\d:\d\d.* delete .*\/app\/\* \(3 keys\)/);
     expect(outcome.stderr).toMatch(
-      /^to undo the delete .*: (.* data restore \/app\/ --until \d+)\n\$ \1 --yes\n3 keys restored/m,
+      /^to undo the delete .*: (.* data restore \/app\/ --deleted \d+)\n\$ \1 --yes\n3 keys restored/m,
     );
     expect(report.undo).toEqual({ deleted: 3, restored: 3 });
     expect(report.healMs).toBeGreaterThan(1_000);

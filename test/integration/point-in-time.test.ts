@@ -125,7 +125,7 @@ describe('a cluster without an archive', () => {
 
   test.each([
     ['2999-01-01 10:04', 2, 'is in the future'],
-    ['yesterday', 2, 'Expected a time such as'],
+    ['lunchtime', 2, 'Expected a time such as'],
     ['99999', 2, 'does not exist yet'],
     ['30d', 6, 'the record of revisions begins at'],
     ['end', 6, 'snapshots.continuous is not enabled'],
@@ -212,7 +212,6 @@ describe('a cluster with snapshots.continuous', () => {
 
   test('a compacted delete is found in the archive and undone, even with one agent down', async () => {
     await cluster.node('etcd0').terminateAgent();
-    expectOutput(await cluster.coordinator(['data', 'log', '/app/']), 0, 'to search the archive');
     const log = await cluster.must(['data', 'log', '/app/', '--since', '1h']);
     expect(log.stdout.match(/create|delete/g)).toEqual(['create', 'create', 'create', 'delete']);
     expectOutput(await pasteUndo(log), 0, '3 keys restored');

@@ -11,7 +11,7 @@ test('the playground tutorial repairs a member, undoes a delete and prints what 
   const blocks = readTutorial('playground.md', {
     '/tmp/playground': dir,
     // The reader copies the revision from the log, and answers both prompts.
-    REVISION: `"$(coordinator data log /app/ 2>&1 | sed -n '$s/.* --until //p')" --yes`,
+    REVISION: `"$(coordinator data log /app/ 2>&1 | sed -n '$s/.* --deleted //p')" --yes`,
     '--converge': '--converge --yes',
   });
   const script = `cd '${root}'; exec 2>&1\n${blocks.map(({ text }) => text).join('echo END-OF-BLOCK\n')}`;

@@ -71,7 +71,13 @@ export { allocatedBytes, BoltError, lastTransaction } from './disk/bolt.js';
 export { databaseDamage } from './disk/database-damage.js';
 export type { RaftMembers, RaftRole } from './disk/raft-members.js';
 export { membersAfter, noMembers, readSnapMembers } from './disk/raft-members.js';
-export { changesData, isCompaction, type RequestedWrite, readRaftRequest } from './disk/raft-request.js';
+export {
+  changesData,
+  isCompaction,
+  type RaftRequest,
+  type RequestedWrite,
+  readRaftRequest,
+} from './disk/raft-request.js';
 export type { SnapshotChecksum, SnapshotSum } from './disk/snapshot-digest.js';
 export { SnapshotDigest } from './disk/snapshot-digest.js';
 export { snapshotKeys } from './disk/snapshot-keys.js';
@@ -121,7 +127,12 @@ export {
   segmentNamePrefix,
   unbrokenAfter,
 } from './history/segment-names.js';
-export { type StoredChange, scanStoredChanges } from './history/stored-changes.js';
+export {
+  compactedRevision,
+  type StoredChange,
+  scanStoredChanges,
+  scanStoredRecords,
+} from './history/stored-changes.js';
 export type { ClusterId, MemberId } from './ids.js';
 export {
   bootstrapMemberId,

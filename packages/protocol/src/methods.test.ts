@@ -53,6 +53,7 @@ describe("the agent's RPC methods", () => {
       'history.ranges': 'coordinator',
       'history.resolve': 'coordinator',
       'history.log': 'coordinator',
+      'history.changes': 'coordinator',
       'history.replay': 'coordinator',
       'peer.archive': 'coordinator peer',
       'snapshot.forget': 'coordinator',

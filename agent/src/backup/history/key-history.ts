@@ -6,7 +6,6 @@ import {
   Fault,
   historyLimits,
   historyOf,
-  type KeyLog,
   type MemberSpec,
   type Params,
   type Recoverable,
@@ -117,12 +116,15 @@ export class KeyHistory implements LogArchive {
     return this.run('resolve', { ...request, logDir, timelineDir: this.timeline.directory }, signal);
   }
 
-  async log(request: Params<AgentMethods, 'history.log'>, signal: AbortSignal): Promise<KeyLog> {
+  async changes(
+    request: Params<AgentMethods, 'history.changes'>,
+    signal: AbortSignal,
+  ): ReturnType<HistoryJobs['changes']> {
     const [{ cluster, etcd, hold }, store] = await Promise.all([this.spec(), this.snapshots.store()]);
     if (hold !== undefined)
       throw new Fault('refused', 'a restore or recovery is in progress', 'coordinator status');
     await Promise.all([this.archiver.flush(), this.host.clock.sleep(commitMs)]);
-    const history = historyOf(cluster);
+    const history = request.history ?? historyOf(cluster);
     const { position, isCurrent, directory } = this.timeline;
     // Later changes have no sample yet, so their time and user would be unknown.
     const until =
@@ -132,15 +134,18 @@ export class KeyHistory implements LogArchive {
       ...request,
       until,
       history,
-      dataDir: etcd.dataDir,
+      dataDir: history === historyOf(cluster) ? etcd.dataDir : null,
       logDir: store.logDir,
       timelineDir: directory,
     };
-    const recent = await this.run('changes', job, signal);
     const bases = (await listBases(store)).filter((base) => base.history === history);
-    if (recent.historyAfter === null || request.since === null || bases.length === 0) return recent;
-    // A compaction may have passed the end of the archive since the first flush.
-    await this.archiver.flush();
+    if (job.dataDir !== null) {
+      const recent = await this.run('changes', job, signal);
+      if (recent.historyAfter === null || request.since === null || bases.length === 0) return recent;
+      // A compaction may have passed the end of the archive since the first flush.
+      await this.archiver.flush();
+    } else if (bases.length === 0)
+      throw new Fault('failed', 'the history is no longer on this host', 'coordinator snapshot list');
     return this.withReplay('normal', (options) =>
       this.run('changes', { ...job, archive: { options, bases } }, signal),
     );

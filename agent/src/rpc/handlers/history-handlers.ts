@@ -10,6 +10,14 @@ export const historyHandlers: Handlers<HistoryMethods, CallContext> = {
     ranges: await context.keyHistory.ranges(onDisconnect(context)),
   }),
   'history.resolve': (params, context) => context.keyHistory.resolve(params, onDisconnect(context)),
-  'history.log': (params, context) => context.keyHistory.log(params, onDisconnect(context)),
+  'history.log': async (params, context) => {
+    const { changes, more, historyAfter } = await context.keyHistory.changes(
+      { ...params, history: null },
+      onDisconnect(context),
+    );
+    // Older coordinators reject unknown fields.
+    return { changes: changes.map(({ leased: _, ...change }) => change), more, historyAfter };
+  },
+  'history.changes': (params, context) => context.keyHistory.changes(params, onDisconnect(context)),
   'history.replay': (params, context) => context.keyHistory.replay(params, onDisconnect(context)),
 };

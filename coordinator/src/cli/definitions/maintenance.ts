@@ -92,10 +92,14 @@ export const maintenanceCommands = {
       prefix: argument('<prefix>'),
       since: parsed(
         '--since <point>',
-        'start at this time, age or revision, and search the archived log too',
+        'start at this time, age or revision; otherwise only the recent part of the archive is searched',
         moment,
       ),
       until: parsed('--until <point>', 'stop at this time, age or revision', moment),
+      from: text(
+        '--from <snapshot>',
+        'list only the history of this scheduled snapshot, such as one from before a restore',
+      ),
       limit: parsed('--limit <n>', 'number of the newest entries to list; at most 1000', changeCount).default(
         50,
       ),
@@ -125,6 +129,11 @@ export const maintenanceCommands = {
       prefix: argument('[prefix]'),
       all: flag('--all', 'restore all keys instead of those under a prefix'),
       until,
+      deleted: parsed(
+        '--deleted <revisions>',
+        'restore only the keys that were deleted at revision N or FIRST-LAST, as listed by data log',
+        revisionRange,
+      ),
       from: text(
         '--from <snapshot>',
         'read the keys from this snapshot: a file, [NODE:|s3:]NAME or [s3:]latest',
@@ -137,6 +146,7 @@ export const maintenanceCommands = {
       ),
       overwrite: flag('--overwrite', 'also restore keys that exist with a different value'),
       dryRun: dryRun('show the difference without restoring any keys'),
+      keys: flag('--keys', 'list every key in the difference instead of a sample'),
       yes,
       confirm: text('--confirm <name>', 'cluster name; required with --overwrite --yes'),
     },
@@ -224,4 +234,12 @@ function changeCount(value: string): number {
   const count = wholeNumber(value);
   if (count < 1 || count > 1_000) throw new InvalidArgumentError('Expected a number from 1 to 1000.');
   return count;
+}
+
+function revisionRange(value: string): { revision: string; lastRevision: string } {
+  const [, first = '0', last = first] = /^([1-9]\d{0,14})(?:-([1-9]\d{0,14}))?$/.exec(value) ?? [];
+  // Revision 1 is the empty database.
+  if (Number(first) < 2 || Number(last) < Number(first))
+    throw new InvalidArgumentError('Expected a revision above 1, or an ascending range such as 71-90.');
+  return { revision: first, lastRevision: last };
 }

@@ -4,9 +4,9 @@ import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { coordinator } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
-import { parseMoment } from '../../base/moments.js';
 import type { View } from '../../base/view.js';
 import type { AdminCredentials } from '../../cluster/members/probe-members.js';
+import type { RevisionRange } from '../../operations/upkeep/keys/restore-request.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { dataLog } from '../commands/upkeep/data-log.js';
 import { dataRestore } from '../commands/upkeep/data-restore.js';
@@ -28,17 +28,26 @@ export async function deleteAndUndo(
   const { deleted } = await writeAndDelete(through, credentials);
   // The agent reads its member's database file, which can be a moment behind the cluster.
   const log = await observeUntil(
-    () => dataLog(context, { prefix, since: undefined, until: undefined, limit: 10, values: false }),
-    (view) => undoIn(view) !== undefined,
+    () =>
+      dataLog(context, {
+        prefix,
+        since: undefined,
+        until: undefined,
+        from: undefined,
+        limit: 10,
+        values: false,
+      }),
+    (view) => deleteIn(view) !== undefined,
     { clock: systemClock, everyMs: 100, untilMs: systemClock.monotonicMs() + deadlineMs },
   );
   show(`${coordinator()} data log ${prefix}`, log);
-  const undo = undoIn(log);
-  if (undo === undefined)
+  const row = deleteIn(log);
+  if (row === undefined)
     throw new Failure({ exit: 'failed', what: 'the key history does not list the delete' });
+  const { undo, revision, lastRevision } = row;
   const restored = await dataRestore(context, {
-    ...{ prefix, until: parseMoment(undo.split(' ').at(-1)!, Date.now()), yes: true },
-    ...{ all: false, overwrite: false, dryRun: false, confirm: undefined },
+    ...{ prefix, deleted: { revision, lastRevision }, yes: true },
+    ...{ all: false, overwrite: false, dryRun: false, keys: false, until: undefined, confirm: undefined },
     ...{ from: undefined, revision: undefined, recoveryFile: undefined, credentialsFile: undefined },
   });
   show(`${undo} --yes`, restored);
@@ -46,8 +55,11 @@ export async function deleteAndUndo(
   return { deleted, restored: settings.size - missing.length };
 }
 
-function undoIn({ document }: View): string | undefined {
-  return (document!.changes as readonly { undo: string | null }[]).at(-1)?.undo ?? undefined;
+type LogRow = RevisionRange & { readonly undo: string | null };
+
+function deleteIn({ document }: View): LogRow | undefined {
+  const newest = (document!.changes as readonly LogRow[]).at(-1);
+  return newest?.undo ? newest : undefined;
 }
 
 async function writeAndDelete({ clientURL }: NodeAddress, credentials: AdminCredentials) {

@@ -97,23 +97,23 @@ export class BoltFile {
     }
   }
 
-  /** Yields the entries whose keys are below `key`, in descending order. */
-  async *entriesBefore(bucket: BoltBucket, key: Uint8Array): AsyncGenerator<BoltEntry> {
-    const path = [await this.pageOf(bucket)].map((page) => ({ page, at: page.lastNotAbove(key) }));
+  /** Yields the entries whose keys are above `key` in ascending order (1), or below it in descending order (-1). */
+  async *entriesBeyond(bucket: BoltBucket, key: Uint8Array, direction: 1 | -1): AsyncGenerator<BoltEntry> {
+    const cursorIn = (page: Page) => ({ page, at: Math.max(0, page.lastNotAbove(key)) });
+    const path = [cursorIn(await this.pageOf(bucket))];
     let previous: Uint8Array | undefined;
     for (let top = path.at(-1); top !== undefined; top = path.at(-1)) {
       if (path.length > depthMax) throw tooDeep();
-      if (top.at < 0) path.pop();
-      else if (top.page.isLeaf) {
-        const entry = top.page.entry(top.at--);
-        if (previous !== undefined && Buffer.compare(entry.key, previous) >= 0)
+      const { page, at } = top;
+      top.at += direction;
+      if (at < 0 || at >= page.count) path.pop();
+      else if (page.isLeaf) {
+        const entry = page.entry(at);
+        if (previous !== undefined && Buffer.compare(entry.key, previous) !== direction)
           throw new BoltError('keys are out of order');
         previous = entry.key;
-        if (Buffer.compare(entry.key, key) < 0) yield entry;
-      } else {
-        const page = await this.page(top.page.child(top.at--));
-        path.push({ page, at: page.lastNotAbove(key) });
-      }
+        if (Buffer.compare(entry.key, key) === direction) yield entry;
+      } else path.push(cursorIn(await this.page(page.child(at))));
     }
   }
 

@@ -25,12 +25,18 @@ interface Bounds {
 /** Narrows a range to the keys that it accepts. `key` is a latin1 string, and `lease` is "0" if there is none. */
 type Select = (key: string, lease: string) => boolean;
 
+interface Selection {
+  readonly select?: Select;
+  /** An earlier revision to read instead of the snapshot's. It must not have been compacted. */
+  readonly revision?: string | undefined;
+}
+
 type Index = Map<string, { readonly offset: number; readonly length: number }>;
 
 /** Yields the keys that exist at the snapshot's revision, in key order. Throws {@link BoltError} if the file is corrupt. */
 export async function* snapshotKeys(
   readAt: ReadAt,
-  range: KeyRange & { readonly select?: Select },
+  range: KeyRange & Selection,
   indexBytesMax = indexBytesMaxDefault,
 ): AsyncGenerator<StoredKey> {
   const file = await BoltFile.open(readAt);
@@ -38,7 +44,7 @@ export async function* snapshotKeys(
   if (bucket === undefined) throw new BoltError('the file is not an etcd database');
   const end = range.end === 'toLast' ? undefined : latin1(range.end);
   for (let from = latin1(range.from); ; ) {
-    const scanned = await scan(file, bucket, { from, end }, indexBytesMax, range.select);
+    const scanned = await scan(file, bucket, { from, end }, indexBytesMax, range);
     for (const key of [...scanned.index.keys()].sort()) {
       const { offset, length } = scanned.index.get(key)!;
       yield decode(await readAt(offset, length));
@@ -55,11 +61,12 @@ async function scan(
   bucket: BoltBucket,
   { from, end }: Bounds,
   bytesMax: number,
-  select?: Select,
+  { select, revision: until }: Selection,
 ) {
   const index: Index = new Map();
   let bytes = 0;
   for await (const { key: revision, value, valueOffset } of file.entries(bucket)) {
+    if (until !== undefined && Buffer.from(revision).readBigUInt64BE() > BigInt(until)) break;
     const stored = decode(value);
     const key = latin1(stored.key);
     if (key < from || (end !== undefined && key >= end)) continue;

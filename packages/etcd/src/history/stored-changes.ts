@@ -10,6 +10,8 @@ export interface StoredChange {
   readonly operation: 'create' | 'update' | 'delete';
   readonly key: Uint8Array;
   readonly value: Uint8Array;
+  /** Always false for a delete. */
+  readonly hasLease: boolean;
 }
 
 const recordsPerReadMax = 256;
@@ -25,44 +27,78 @@ const tombstoneBytes = 18;
 export async function scanStoredChanges(
   readAt: ReadAt,
   until: number,
-  take: (change: StoredChange) => boolean,
+  take: (change: StoredChange) => Promise<boolean>,
 ): Promise<number | undefined> {
   let before: Uint8Array = Buffer.from((until + 1).toString(16).padStart(16, '0'), 'hex');
   for (let oldest = until + 1; ; ) {
-    const { compacted, records } = await readIsolated(readAt, before);
+    const { compacted, records } = await readIsolated(readAt, before, -1);
     for (const { key, value } of records) {
       const revision = revisionIn(key);
       // A compaction during the scan can pass the changes that were already read.
       if (revision <= compacted) return Math.min(compacted, oldest - 1);
-      const stored = new Message(value);
-      const operation =
-        key.length === tombstoneBytes ? 'delete' : stored.number(4) === 1 ? 'create' : 'update';
-      if (!take({ revision, operation, key: stored.bytes(1), value: stored.bytes(5) })) return undefined;
+      if (!(await take(decodeChange(key, value)))) return undefined;
       [before, oldest] = [key, revision];
     }
     if (records.length === 0) return Math.min(compacted, oldest - 1);
   }
 }
 
+/** Passes every record up to revision `until` to `take`, oldest first, including those that a compaction has kept. */
+export async function scanStoredRecords(
+  readAt: ReadAt,
+  until: number,
+  take: (change: StoredChange) => void,
+): Promise<void> {
+  for (let after: Uint8Array | undefined = new Uint8Array(); after !== undefined; ) {
+    const { records } = await readIsolated(readAt, after, 1);
+    for (const { key, value } of records) {
+      const change = decodeChange(key, value);
+      if (change.revision > until) return;
+      take(change);
+    }
+    after = records.at(-1)?.key;
+  }
+}
+
+/** Returns the oldest revision whose state the database still has, or 0 if it was never compacted. */
+export async function compactedRevision(readAt: ReadAt): Promise<number> {
+  return (await readIsolated(readAt, new Uint8Array(), -1)).compacted;
+}
+
+function decodeChange(key: Uint8Array, value: Uint8Array): StoredChange {
+  const stored = new Message(value);
+  return {
+    revision: revisionIn(key),
+    operation: key.length === tombstoneBytes ? 'delete' : stored.number(4) === 1 ? 'create' : 'update',
+    key: stored.bytes(1),
+    value: stored.bytes(5),
+    hasLease: stored.flag(6),
+  };
+}
+
 /** bbolt reuses a page only after a later commit, so a read is valid if no commit happened during it. */
-async function readIsolated(readAt: ReadAt, before: Uint8Array): ReturnType<typeof readRecords> {
+async function readIsolated(
+  readAt: ReadAt,
+  start: Uint8Array,
+  direction: 1 | -1,
+): ReturnType<typeof readRecords> {
   for (let attempt = 1; attempt <= attemptsMax; attempt += 1) {
     const transaction = await lastTransaction(readAt);
-    const reading = readRecords(readAt, before, Math.ceil(recordsPerReadMax / attempt ** 2));
+    const reading = readRecords(readAt, start, direction, Math.ceil(recordsPerReadMax / attempt ** 2));
     await reading.catch(() => {});
     if (transaction === (await lastTransaction(readAt))) return reading;
   }
   throw new BoltError('the database changes too often to be read');
 }
 
-async function readRecords(readAt: ReadAt, before: Uint8Array, count: number) {
+async function readRecords(readAt: ReadAt, start: Uint8Array, direction: 1 | -1, count: number) {
   const file = await BoltFile.open(readAt);
   const [keys, meta] = [await file.bucket('key'), await file.bucket('meta')];
   if (keys === undefined || meta === undefined) throw new BoltError('the file is not an etcd database');
   const compaction = await file.get(meta, 'scheduledCompactRev');
   const records: { readonly key: Uint8Array; readonly value: Uint8Array }[] = [];
   let bytes = 0;
-  for await (const entry of file.entriesBefore(keys, before)) {
+  for await (const entry of file.entriesBeyond(keys, start, direction)) {
     bytes += entry.value.length;
     if (records.push(entry) >= count || bytes >= bytesPerReadMax) break;
   }

@@ -1,4 +1,4 @@
-/** RPC methods for the key history and the log archive. All of them require agent level 10. */
+/** RPC methods for the key history and the log archive. They require agent level 10, unless noted. */
 import * as z from 'zod';
 import { defineMethods } from '../rpc/method-table.js';
 import { instantSchema, sha256Schema } from '../schemas/scalars.js';
@@ -99,6 +99,8 @@ const keyChangeSchema = z.strictObject({
   /** The common prefix if `keys` is greater than 1. */
   key: escaped,
   keys: count,
+  /** The number of deleted keys that had a lease. `history.log` omits this field. */
+  leased: count.optional(),
   user: escaped.nullable(),
   value: escaped.optional(),
   /** Whether the key or the value was truncated. */
@@ -115,6 +117,15 @@ const keyLogSchema = z.strictObject({
   historyAfter: z.strictObject({ revision: count, at: instantSchema.nullable() }).nullable(),
 });
 export type KeyLog = z.infer<typeof keyLogSchema>;
+
+const logQuerySchema = z.strictObject({
+  prefix: z.base64().max(2 * historyLimits.keyBytesMax),
+  /** Without a lower bound, only etcd's own history is searched. */
+  since: z.union([z.strictObject({ atMs: count }), z.strictObject({ revision: count })]).nullable(),
+  until: z.union([z.strictObject({ atMs: count }), z.strictObject({ revision: count })]).nullable(),
+  limit: z.int().min(1).max(historyLimits.changesMax),
+  values: z.boolean(),
+});
 
 export const historyMethods = defineMethods({
   /** Answers from memory. `archive` is null unless the spec has `snapshots.continuous`. */
@@ -138,15 +149,16 @@ export const historyMethods = defineMethods({
   /** Lists the newest changes under a prefix. The result has keys and values, so it must not be logged or stored. */
   'history.log': {
     roles: ['coordinator'],
-    params: z.strictObject({
-      prefix: z.base64().max(2 * historyLimits.keyBytesMax),
-      /** Without a lower bound, only etcd's own history is searched. */
-      since: z.union([z.strictObject({ atMs: count }), z.strictObject({ revision: count })]).nullable(),
-      until: z.union([z.strictObject({ atMs: count }), z.strictObject({ revision: count })]).nullable(),
-      limit: z.int().min(1).max(historyLimits.changesMax),
-      values: z.boolean(),
-    }),
+    params: logQuerySchema,
     result: keyLogSchema,
+  },
+  /** Supersedes `history.log` at level 11. */
+  'history.changes': {
+    roles: ['coordinator'],
+    /** A `history` of null is the current one. */
+    params: logQuerySchema.extend({ history: historySchema.nullable() }),
+    /** `compacted` is the oldest revision that the member has, or null if the history is not the member's. */
+    result: keyLogSchema.extend({ compacted: count.nullable() }),
   },
   /**
    * Replays the log onto a stored snapshot. The result is stored until the caller disconnects. `uploaded` names segments

@@ -3,36 +3,38 @@ import { closeSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import {
   applicationKeyRanges,
+  compactedRevision,
   isCompaction,
   isInRange,
-  keyText,
+  type KeyRange,
+  type LogEntry,
+  logExtent,
   prefixRange,
+  type ReadAt,
   type RevisionSample,
+  readRaftRequest,
   type Segment,
   type SegmentName,
   type StoredChange,
   samplesAround,
   scanStoredChanges,
+  scanStoredRecords,
   unbrokenAfter,
   WalEntryReader,
 } from '@etcd-agent/etcd';
-import {
-  type AgentMethods,
-  historyLimits,
-  type KeyChange,
-  type KeyLog,
-  type Params,
-} from '@etcd-agent/protocol';
+import type { AgentMethods, KeyChange, Params, ResultOf } from '@etcd-agent/protocol';
 import { walFiles } from '../../../member/data/wal-files.js';
 import { walPathOf } from '../../../member/data/wal-links.js';
 import { type Base, listSegments, readSegments, readTimeline } from '../archive/layout.js';
 import { type ReplayOptions, replay } from '../replay/replay.js';
 import { Authors } from './plan/authors.js';
-import { ChangeList, type Row } from './plan/change-list.js';
+import { ChangeList, describeRow } from './plan/change-list.js';
+import { LeasedDeletes } from './plan/leased-deletes.js';
 
 export interface ChangesJob extends Params<AgentMethods, 'history.log'> {
   readonly history: string;
-  readonly dataDir: string;
+  /** Null if a restore has abandoned the history, so that only the archive has it. */
+  readonly dataDir: string | null;
   readonly logDir: string;
   readonly timelineDir: string;
   /** If set, the search continues in the archive. */
@@ -42,7 +44,7 @@ export interface ChangesJob extends Params<AgentMethods, 'history.log'> {
 /** A worker's result must stay below 1 MiB. */
 const resultBytesMax = 900 * 1024;
 
-export async function listChanges(job: ChangesJob): Promise<KeyLog> {
+export async function listChanges(job: ChangesJob): Promise<ResultOf<AgentMethods, 'history.changes'>> {
   const { logDir, history, archive } = job;
   const [samples, segments] = await Promise.all([
     readTimeline(job.timelineDir, history),
@@ -52,10 +54,12 @@ export async function listChanges(job: ChangesJob): Promise<KeyLog> {
   const prefix = Buffer.from(job.prefix, 'base64');
   const ranges = applicationKeyRanges([prefixRange(prefix)]);
   const list = new ChangeList(job.limit, samples);
-  const take = (change: StoredChange) =>
-    change.revision > after && (!ranges.some((range) => isInRange(change.key, range)) || list.add(change));
+  const scan = (path: string, last: number) =>
+    withFile(path, (readAt) => addChanges(list, readAt, ranges, after, last));
 
-  let floor = await scan(join(job.dataDir, 'member', 'snap', 'db'), until, take);
+  const database = job.dataDir === null ? null : join(job.dataDir, 'member', 'snap', 'db');
+  let floor =
+    database === null ? Math.min(until, archiveEnd(archive!.bases, segments)) : await scan(database, until);
   for (const base of archive?.bases.toReversed() ?? []) {
     if (floor === undefined || floor <= after) break;
     const chain = unbrokenAfter(segments, base.index);
@@ -65,12 +69,12 @@ export async function listChanges(job: ChangesJob): Promise<KeyLog> {
       const log = withoutCompactions(readSegments(logDir, history, chain));
       ({ path } = await replay(archive!.options, base, log, { revision: floor, index: 0 }));
     }
-    floor = await scan(path, floor, take);
+    floor = await scan(path, floor);
   }
 
-  const { rows, more } = list.finish();
-  const authors = new Authors(rows, samples);
+  const authors = new Authors(list.finish(), samples);
   await readRequests(job, segments, authors);
+  const { rows, more } = list.summarize(authors);
   const timeOf = (revision: number) => {
     const before = samplesAround(samples, revision)?.[0];
     return before === undefined ? null : new Date(before.atMs).toISOString();
@@ -78,7 +82,7 @@ export async function listChanges(job: ChangesJob): Promise<KeyLog> {
   const changes: KeyChange[] = [];
   let bytes = 0;
   for (const row of rows) {
-    const change = { ...describe(row, authors, prefix.length, job.values), at: timeOf(row.revision) };
+    const change = { ...describeRow(row, prefix.length, job.values), at: timeOf(row.revision) };
     bytes += Buffer.byteLength(JSON.stringify(change));
     if (bytes <= resultBytesMax) changes.unshift(change);
   }
@@ -86,7 +90,12 @@ export async function listChanges(job: ChangesJob): Promise<KeyLog> {
     changes,
     more: more || changes.length < rows.length,
     historyAfter: floor === undefined || floor <= after ? null : { revision: floor, at: timeOf(floor) },
+    compacted: database === null ? null : await withFile(database, compactedRevision),
   };
+}
+
+function archiveEnd(bases: readonly Base[], segments: readonly SegmentName[]): number {
+  return Math.max(...bases.map((base) => logExtent(segments, base.index, base).until.revision));
 }
 
 /** Rounds both times outward, so that no change between them is missed. Revision 1 is the empty database. */
@@ -103,18 +112,37 @@ function revisionBounds(
   return { after: Math.max(1, from ?? 1), until: to ?? Number.MAX_SAFE_INTEGER };
 }
 
-/** Synchronous reads are short enough to fit between two of etcd's commits. */
-async function scan(
-  path: string,
+/** Returns the revision after which the file's history is complete, or undefined if no older change is needed. */
+function addChanges(
+  list: ChangeList,
+  readAt: ReadAt,
+  ranges: readonly KeyRange[],
+  after: number,
   until: number,
-  take: (change: StoredChange) => boolean,
 ): Promise<number | undefined> {
+  const isSelected = ({ key }: StoredChange) => ranges.some((range) => isInRange(key, range));
+  const leased = new LeasedDeletes();
+  let hasReadLeases = false;
+  return scanStoredChanges(readAt, until, async (change) => {
+    if (change.revision <= after) return false;
+    if (!isSelected(change)) return true;
+    // This reads all older records, so it is postponed until there is a delete.
+    if (change.operation === 'delete' && !hasReadLeases) {
+      await scanStoredRecords(readAt, change.revision, (each) => isSelected(each) && leased.add(each));
+      hasReadLeases = true;
+    }
+    return list.add(change, leased.at(change.revision));
+  });
+}
+
+/** Synchronous reads are short enough to fit between two of etcd's commits. */
+async function withFile<T>(path: string, use: (readAt: ReadAt) => Promise<T>): Promise<T> {
   const descriptor = openSync(path, 'r');
   const readAt = async (offset: number, length: number) => {
     const buffer = Buffer.allocUnsafe(length);
     return buffer.subarray(0, readSync(descriptor, buffer, 0, length, offset));
   };
-  return scanStoredChanges(readAt, until, take).finally(() => closeSync(descriptor));
+  return use(readAt).finally(() => closeSync(descriptor));
 }
 
 async function* withoutCompactions(segments: AsyncIterable<Segment>): AsyncGenerator<Segment> {
@@ -128,15 +156,21 @@ async function readRequests(
   segments: readonly SegmentName[],
   authors: Authors,
 ): Promise<void> {
+  const add = ({ index, data }: LogEntry) => {
+    if (!authors.needs({ after: index - 1, last: index })) return;
+    const request = readRaftRequest({ type: 0, data }, 'bothBranches');
+    if (request !== undefined) authors.add(index, request);
+  };
   const fromArchive = async () => {
     for await (const { entries } of readSegments(
       logDir,
       history,
       segments.filter((name) => authors.needs(name)),
     ))
-      for (const entry of entries) authors.add(entry);
+      for (const entry of entries) add(entry);
   };
   const fromWal = async () => {
+    if (dataDir === null) return;
     const files = walFiles(walPathOf(dataDir));
     const names = await files.segments();
     const first = names.findLast(
@@ -144,34 +178,10 @@ async function readRequests(
     );
     const reader = new WalEntryReader(files, first ?? names[0]!);
     for await (const entries of reader.read()) {
-      for (const entry of entries) authors.add(entry);
+      for (const entry of entries) add(entry);
       if (!authors.needs({ after: entries.at(-1)!.index, last: Number.POSITIVE_INFINITY })) return;
     }
-    for (const entry of reader.uncommitted) authors.add(entry);
+    for (const entry of reader.uncommitted) add(entry);
   };
   await Promise.allSettled([fromArchive(), fromWal()]);
-}
-
-function describe(
-  row: Row,
-  authors: Authors,
-  prefixBytes: number,
-  withValue: boolean,
-): Omit<KeyChange, 'at'> {
-  const { revision, lastRevision, operation, keys, prefix, value } = row;
-  const { user, isExpiry } = authors.of(row);
-  const directoryBytes = prefix.lastIndexOf(0x2f) + 1;
-  const key =
-    keys > 1 && directoryBytes > 1 ? prefix.subarray(0, Math.max(prefixBytes, directoryBytes)) : prefix;
-  const hasValue = withValue && operation !== 'delete';
-  return {
-    revision,
-    lastRevision,
-    operation: isExpiry ? 'expire' : operation,
-    key: keyText(key.subarray(0, historyLimits.keyBytesMax)),
-    keys,
-    user,
-    ...(hasValue && { value: keyText(value) }),
-    truncated: key.length > historyLimits.keyBytesMax || (hasValue && row.valueBytes > value.length),
-  };
 }

@@ -1,18 +1,27 @@
 /** `coordinator data log PREFIX`. */
-import type { KeyChange } from '@etcd-agent/protocol';
-import { coordinator, sameCommand, sameCommandWithOption } from '../../../base/advice/coordinator.js';
+
+import {
+  coordinator,
+  pinOption,
+  sameCommand,
+  sameCommandWithOption,
+} from '../../../base/advice/coordinator.js';
 import { restoreCommand } from '../../../base/advice/refusals.js';
+import { shellWord } from '../../../base/advice/shell-word.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { localTimeText } from '../../../base/moments.js';
 import type { View } from '../../../base/view.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { type LogRequest, type NodeLog, readLog } from '../../../operations/upkeep/history/read-log.js';
+import type { ListedChange } from '../../../operations/upkeep/history/search-history.js';
+import { revisionsText } from '../../../operations/upkeep/keys/restore-request.js';
 import type { Options } from '../../definitions/index.js';
 import { table } from '../../output/table.js';
 
 const undoCommandsMax = 3;
 const shownValueChars = 100;
+const dayMs = 86_400_000;
 
 export async function dataLog(context: CommandContext, request: Options<'data log'>): Promise<View> {
   if (isEmptyPeriod(request))
@@ -24,7 +33,6 @@ export async function dataLog(context: CommandContext, request: Options<'data lo
   const cluster = await openCluster(context.stateDir);
   const log = await readLog(context, cluster, request);
   const { node, changes, more, historyAfter, warnings } = log;
-  const head = ['TIME', 'REVISION', 'OPERATION', 'USER', 'KEY', ...(request.values ? ['VALUE'] : [])];
   return {
     document: {
       kind: 'DataLog',
@@ -34,21 +42,18 @@ export async function dataLog(context: CommandContext, request: Options<'data lo
         ...change,
         revision: String(change.revision),
         lastRevision: String(change.lastRevision),
-        undo: undoOf(change),
+        leased: change.leased ?? null,
+        undo: undoCommand(change),
       })),
       more,
       historyAfter: historyAfter && { ...historyAfter, revision: String(historyAfter.revision) },
     },
-    table:
-      changes.length === 0
-        ? 'no changes found'
-        : table(
-            head,
-            changes.map((change) => rowOf(change).slice(0, head.length)),
-          ),
+    table: changes.length === 0 ? 'no changes found' : changeTable(changes, request.values),
     notes: [
       ...warnings.map((warning) => `warning: ${warning}`),
-      ...olderNotes(request, log, cluster.topology.snapshots?.continuous === true),
+      ...olderNotes(log, cluster.topology.snapshots?.continuous === true),
+      ...unsearchedNotes(log),
+      ...missingUndoNotes(changes),
       ...undoNotes(changes),
     ],
   };
@@ -60,54 +65,105 @@ function isEmptyPeriod({ since, until }: LogRequest): boolean {
   return since?.kind === 'end';
 }
 
-function rowOf({ at, revision, lastRevision, operation, user, key, keys, value = '' }: KeyChange): string[] {
-  return [
-    at === null ? '' : localTimeText(at),
-    revision === lastRevision ? String(revision) : `${revision}-${lastRevision}`,
-    operation,
-    user ?? '',
-    keys === 1 ? key : `${key}* (${keys} keys)`,
-    value.length > shownValueChars ? `${value.slice(0, shownValueChars)}…` : value,
+function changeTable(changes: readonly ListedChange[], hasValues: boolean): string {
+  const hasHistories = changes.some(({ abandoned }) => abandoned);
+  const head = [
+    'TIME',
+    'REVISION',
+    ...(hasHistories ? ['HISTORY'] : []),
+    'OPERATION',
+    'USER',
+    'KEY',
+    ...(hasValues ? ['VALUE'] : []),
   ];
+  const rows = changes.map(({ value = '', ...change }) => [
+    change.at === null ? '' : localTimeText(change.at),
+    revisionsText(change),
+    ...(hasHistories ? [change.abandoned ? 'abandoned' : 'current'] : []),
+    change.operation,
+    change.user ?? '',
+    keysText(change),
+    ...(hasValues ? [value.length > shownValueChars ? `${value.slice(0, shownValueChars)}…` : value] : []),
+  ]);
+  return table(head, rows);
 }
 
-/** An update has no undo, because `--overwrite` would also revert every longer key with that prefix. */
-function undoOf({ operation, key, revision }: KeyChange): string | null {
-  return operation === 'delete' ? `${restoreCommand(key)} --until ${revision - 1}` : null;
+function keysText({ operation, key, keys, leased = 0 }: ListedChange): string {
+  const showsLeases = operation === 'delete' && leased > 0;
+  if (keys === 1) return showsLeases ? `${key} (leased)` : key;
+  return `${key}* (${keys} keys${showsLeases ? `, ${leased} leased` : ''})`;
 }
 
-/** Covers the largest deletes, and among equals the newest. */
-function undoNotes(changes: readonly KeyChange[]): string[] {
-  return changes
-    .filter(({ operation }) => operation === 'delete')
-    .sort((a, b) => a.keys - b.keys)
+export function undoCommand({ undo, ...change }: Omit<ListedChange, 'at' | 'abandoned'>): string | null {
+  if (undo.kind === 'none') return null;
+  const from = undo.from === undefined ? '' : `--from ${shellWord(undo.from)} `;
+  return `${restoreCommand(change.key)} ${from}--deleted ${revisionsText(change)}`;
+}
+
+/** Prefers the current history, then the largest deletes, and among equals the newest. */
+function undoNotes(changes: readonly ListedChange[]): string[] {
+  const deletes = changes
+    .flatMap((change) => (change.undo.kind === 'restore' ? [{ ...change, keys: change.undo.keys }] : []))
+    .sort((a, b) => Number(b.abandoned) - Number(a.abandoned) || a.keys - b.keys);
+  const notes = deletes
     .slice(-undoCommandsMax)
     .map(
       (change) =>
-        `to undo the delete of ${change.keys} key${change.keys === 1 ? '' : 's'} at revision ${change.revision}: ${undoOf(change)}`,
+        `to undo the delete of ${change.keys} key${change.keys === 1 ? '' : 's'} at revision ${change.revision}: ${undoCommand(change)}`,
     );
+  if (deletes.length === notes.length) return notes;
+  return [
+    `each command undoes one row; -o json has the commands for all ${deletes.length} deletes`,
+    ...notes,
+  ];
+}
+
+function missingUndoNotes(changes: readonly ListedChange[]): string[] {
+  const notes = {
+    notDeleted: [],
+    leased: [
+      'leased keys have no undo, because they would never expire; their owners must create them again',
+    ],
+    outsideWindow: [`deletes outside the recovery window have no undo; see ${coordinator()} snapshot list`],
+    olderAgent: [
+      'the undo of a row with several revisions requires a newer etcd-agent; data restore with --until restores the whole prefix',
+    ],
+  };
+  return [...new Set(changes.flatMap(({ undo }) => (undo.kind === 'none' ? notes[undo.reason] : [])))];
 }
 
 function olderNotes(
-  { since }: LogRequest,
-  { node, changes, more, historyAfter }: NodeLog,
+  { node, changes, more, historyAfter, hasOlderArchive, snapshot }: NodeLog,
   isArchived: boolean,
 ): string[] {
-  // One transaction can change several keys, so the next page repeats the oldest revision unless that fills this page.
-  const [oldest = 1, newest] = [changes[0]?.lastRevision, changes.at(-1)?.lastRevision];
-  if (more)
-    return [
-      `for older changes: ${sameCommandWithOption('--until', String(oldest === newest ? changes[0]!.revision - 1 : oldest))}`,
-    ];
+  if (more) {
+    // One transaction can change several keys, so the next page repeats the oldest revision unless that fills this page.
+    const oldest = changes[0]!;
+    const until =
+      oldest.lastRevision === changes.at(-1)!.lastRevision ? oldest.revision - 1 : oldest.lastRevision;
+    if (snapshot !== undefined) pinOption('--from', snapshot);
+    return [`for older changes: ${sameCommandWithOption('--until', String(until))}`];
+  }
   if (historyAfter === null) return [];
-  const point = `revision ${historyAfter.revision}${historyAfter.at === null ? '' : ` (${localTimeText(historyAfter.at)})`}`;
+  const { revision, at } = historyAfter;
+  const point = `revision ${revision}${at === null ? '' : ` (${localTimeText(at)})`}`;
+  if (hasOlderArchive) {
+    const days = 1 + (at === null ? 0 : Math.round((Date.now() - Date.parse(at)) / dayMs));
+    return [
+      `the changes up to ${point} are not listed; to search more of the archive: ${sameCommand('--since', `${days}d`)}`,
+    ];
+  }
   if (!isArchived)
     return [`etcd has compacted the changes up to ${point}; snapshots.continuous keeps a longer history`];
-  if (since === undefined)
-    return [
-      `etcd has compacted the changes up to ${point}; to search the archive: ${sameCommand('--since', '1d')}`,
-    ];
   return [
     `the changes up to ${point} are not listed, because they precede a restore, a gap or the oldest snapshot on ${node}; see ${coordinator()} snapshot list`,
+  ];
+}
+
+function unsearchedNotes({ unsearched }: NodeLog): string[] {
+  if (unsearched === undefined) return [];
+  const { where, name, until } = unsearched;
+  return [
+    `to search the history before a restore, up to ${localTimeText(until.at)}: ${sameCommandWithOption('--from', `${where}:${name}`)}`,
   ];
 }

@@ -12,6 +12,7 @@ import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { untilText, withPointInTime } from '../../../operations/backup/history/point-in-time.js';
 import { withSnapshotArgument } from '../../../operations/backup/snapshots/sources/resolve-snapshot.js';
 import { declined, runChange } from '../../../operations/runner/run-change.js';
+import { withDeletionSource } from '../../../operations/upkeep/history/deletion-source.js';
 import { findLiveRevision } from '../../../operations/upkeep/history/live-revision.js';
 import { type KeyState, keyStates } from '../../../operations/upkeep/keys/plan/restore-plan.js';
 import {
@@ -22,6 +23,7 @@ import {
 } from '../../../operations/upkeep/keys/restore-prefix.js';
 import {
   type KeyRestoreRequest,
+  revisionsText,
   sourceText,
   underText,
 } from '../../../operations/upkeep/keys/restore-request.js';
@@ -29,7 +31,7 @@ import type { Options } from '../../definitions/index.js';
 import { table } from '../../output/table.js';
 
 export async function dataRestore(context: CommandContext, flags: Options<'data restore'>): Promise<View> {
-  const { prefix = '', from, revision, until, recoveryFile, credentialsFile, overwrite } = flags;
+  const { prefix = '', from, revision, until, deleted, recoveryFile, credentialsFile, overwrite } = flags;
   // An empty or missing prefix is usually an unset shell variable, so it must not select every key.
   if ((prefix === '') !== flags.all)
     throw new Failure({
@@ -38,10 +40,16 @@ export async function dataRestore(context: CommandContext, flags: Options<'data 
       ...refusals.restoreUsage(),
     });
   limitHeapGrowth();
-  if ((from === undefined && until === undefined) === (revision === undefined))
+  if (deleted !== undefined && (until ?? revision) !== undefined)
     throw new Failure({
       exit: 'usage',
-      what: 'specify --until, --from or both, or else --revision',
+      what: '--deleted cannot be combined with --until or --revision',
+      cause: 'it restores the values from just before the delete',
+    });
+  if (((from ?? until ?? deleted) === undefined) === (revision === undefined))
+    throw new Failure({
+      exit: 'usage',
+      what: 'specify --until, --from or both, or else --revision or --deleted',
       ...refusals.restoreUsage(flags.all ? { keys: '--all' } : {}),
     });
   if (revision !== undefined) return restoreKeys(context, { prefix, source: { revision }, overwrite }, flags);
@@ -49,6 +57,10 @@ export async function dataRestore(context: CommandContext, flags: Options<'data 
   restoreRanges(prefix);
   const cluster = await openCluster(context.stateDir);
   const access = { recoveryFile, credentialsFile };
+  if (deleted !== undefined)
+    return withDeletionSource(context, cluster, { deleted, from, ...access }, (source) =>
+      restoreKeys(context, { prefix, source, overwrite, deleted }, flags),
+    );
   if (until !== undefined) {
     const live = from === undefined ? await findLiveRevision(context, cluster, until) : undefined;
     if (live !== undefined)
@@ -81,16 +93,17 @@ async function restoreKeys(
   request: KeyRestoreRequest,
   flags: Options<'data restore'>,
 ): Promise<View> {
-  const change = new RestorePrefixChange(context, request, (comparison) => {
+  const show = (comparison: Comparison) => {
     // A dry run prints the difference on stdout instead.
-    if (!flags.dryRun) context.terminal.show(differenceText(request, comparison));
+    if (!flags.dryRun) context.terminal.show(differenceText(request, comparison, flags.keys));
     for (const warning of comparison.warnings) context.terminal.show(`warning: ${warning}`);
-  });
+  };
+  const change = new RestorePrefixChange(context, request, show, flags.keys);
   const outcome = await runChange(context, change, flags).finally(() => change.close());
   if (outcome.kind === 'declined') throw declined();
   const { comparison } = outcome.observed;
   if (outcome.kind === 'done') return keysRestoredView(request, comparison, outcome.result);
-  return unchangedView(request, comparison, outcome);
+  return unchangedView(request, comparison, outcome, flags.keys);
 }
 
 /** Streaming keys produces garbage quickly. By default, V8 responds by growing the heap far beyond the live data. */
@@ -105,8 +118,9 @@ function limitHeapGrowth(): void {
 function differenceText(
   request: KeyRestoreRequest,
   { counts, samples, revision, sourceRevision }: Comparison,
+  listsAllKeys: boolean,
 ): string {
-  const { prefix, source, overwrite, until } = request;
+  const { prefix, source, overwrite, until, deleted } = request;
   const labels: Record<KeyState, readonly [state: string, action: string]> = {
     missing: ['missing', 'restore'],
     changed: ['changed', overwrite ? 'overwrite' : 'keep'],
@@ -114,13 +128,23 @@ function differenceText(
     leased: ['leased', 'skip'],
     onlyInCluster: ['only in the cluster', 'keep'],
   };
-  const rows = keyStates.map((state) => [
+  const states = keyStates.filter((state) => deleted === undefined || state !== 'onlyInCluster');
+  const head = ['KEYS', 'STATE', 'ACTION', ...(listsAllKeys ? [] : ['SAMPLE'])];
+  const rows = states.map((state) => [
     String(counts[state]),
     ...labels[state],
-    sampleText(samples[state], counts[state], '\n'),
+    ...(listsAllKeys ? [] : [sampleText(samples[state], counts[state], '\n')]),
   ]);
-  const name = `${sourceText(request)}${'file' in source && !until ? ` (revision ${sourceRevision})` : ''}`;
-  return `${until?.at ? `${untilText(until)}\n` : ''}Keys${underText(prefix)} in ${name}, compared with the cluster at revision ${revision}:\n${table(['KEYS', 'STATE', 'ACTION', 'SAMPLE'], rows)}`;
+  const selection = deleted
+    ? `that were deleted at revision ${revisionsText(deleted)}`
+    : `in ${sourceText(request)}${'file' in source && !until ? ` (revision ${sourceRevision})` : ''}`;
+  const listed = states.filter((state) => listsAllKeys && counts[state] > 0);
+  return [
+    ...(until?.at ? [untilText(until)] : []),
+    `Keys${underText(prefix)} ${selection}, compared with the cluster at revision ${revision}:`,
+    table(head, rows),
+    ...listed.map((state) => `\n${labels[state].join(', ')}:\n  ${samples[state].join('\n  ')}`),
+  ].join('\n');
 }
 
 function unchangedView(
@@ -131,11 +155,12 @@ function unchangedView(
     steps,
     notes,
   }: { readonly kind: string; readonly steps: readonly string[]; readonly notes: readonly string[] },
+  listsAllKeys: boolean,
 ): View {
   const isDryRun = kind === 'planned';
   return {
     document: documentOf(request, comparison, isDryRun ? 'planned' : 'nothing'),
-    table: isDryRun ? differenceText(request, comparison) : 'there is nothing to restore',
+    table: isDryRun ? differenceText(request, comparison, listsAllKeys) : 'there is nothing to restore',
     notes: [
       ...notes,
       ...(steps.length > 0 ? [nextStep(withoutDryRun())] : []),

@@ -120,7 +120,7 @@ export async function onFirstThatWorks<Candidate extends { readonly link: NodeLi
 }
 
 /** A file is accepted if it is a copy of a scheduled snapshot, as `snapshot fetch` makes. */
-async function selectRanges(
+export async function selectRanges(
   cluster: Cluster,
   ranges: readonly HostRange[],
   current: string | undefined,

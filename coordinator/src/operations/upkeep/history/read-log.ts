@@ -1,80 +1,81 @@
-/** The `data log` operation. One agent reads the history from its own disk, so the command needs no quorum. */
-import { historyLimits, type KeyLog } from '@etcd-agent/protocol';
+/** The `data log` operation. It lists the current history, and continues in those that a restore has abandoned. */
+import { historyLimits } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { Moment } from '../../../base/moments.js';
-import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { wantedNodes } from '../../../cluster/record/finished-record.js';
 import { type Cluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
-import { hostRanges, onFirstThatWorks } from '../../backup/history/from-hosts.js';
-import { windowsOf } from '../../backup/history/plan/windows.js';
-import { clockProblem, currentHistory, withHistoryAgents } from '../../backup/history/resolve-point.js';
+import { noArchiveFailure } from '../../backup/history/failures.js';
+import { hostRanges, selectRanges } from '../../backup/history/from-hosts.js';
+import type { LocatedRange } from '../../backup/history/plan/windows.js';
+import { currentHistory, withHistoryAgents } from '../../backup/history/resolve-point.js';
 import { parseEscapedKey } from '../keys/key-text.js';
+import { type HistoryLog, type LogQuery, searchHistory, searchProblem } from './search-history.js';
+import { abandonedHistories, recentStartMs } from './search-scope.js';
 
-export interface LogRequest {
-  readonly prefix: string;
-  readonly since: Moment | undefined;
-  readonly until: Moment | undefined;
-  readonly limit: number;
-  readonly values: boolean;
+export interface LogRequest extends LogQuery {
+  /** A snapshot whose history is the only one to list. */
+  readonly from: string | undefined;
 }
 
-export type NodeLog = KeyLog & { readonly node: string; readonly warnings: readonly string[] };
+export interface NodeLog extends HistoryLog {
+  /** The end of the newest abandoned history that was not searched. */
+  readonly unsearched?: LocatedRange;
+}
 
 export async function readLog(
   context: CommandContext,
   cluster: Cluster,
-  { since, until, limit, values, ...request }: LogRequest,
+  request: LogRequest,
 ): Promise<NodeLog> {
-  const prefix = Buffer.from(parseEscapedKey(request.prefix));
-  if (prefix.length > historyLimits.keyBytesMax)
+  if (parseEscapedKey(request.prefix).length > historyLimits.keyBytesMax)
     throw new Failure({
       exit: 'usage',
       what: `the prefix is longer than ${historyLimits.keyBytesMax} bytes`,
     });
   const nodeAddresses = wantedNodes(cluster.nodeAddresses, await readClusterRecord(cluster.state));
+  const current = await currentHistory(cluster);
+  const startMs = recentStartMs(request, Date.now());
   return withHistoryAgents({ ...cluster, nodeAddresses }, async (reached) => {
-    const ranges = since === undefined ? [] : (await hostRanges(reached)).ranges;
-    const windows = windowsOf(ranges, await currentHistory(cluster)).filter(({ current }) => current);
-    const candidates = await Promise.all(
-      reached.links.map(async (link) => ({
-        link,
-        warnings: await warningsOf(link),
-        reach:
-          windows.findLast(({ where }) => where === link.nodeAddress.name)?.from.revision ??
-          Number.MAX_SAFE_INTEGER,
-      })),
-    );
-    candidates.sort((a, b) => a.warnings.length - b.warnings.length || a.reach - b.reach);
-    return onFirstThatWorks(context, candidates, async ({ link, warnings }) => {
-      const { name: node } = link.nodeAddress;
-      const params = {
-        prefix: prefix.toString('base64'),
-        since: boundOf(since, link),
-        until: boundOf(until, link),
+    const { ranges, problems } = await hostRanges(reached);
+    const search = (history: string | undefined, limit: number) =>
+      searchHistory(context, reached.links, {
+        ...request,
         limit,
-        values,
-      };
-      const log = await context.progress.phase(`Read the history on ${node}`, () =>
-        link.call('history.log', params, historyLimits.replayMsMax),
+        startMs,
+        abandoned: history === current ? undefined : history,
+        ranges: ranges.filter((range) => range.history === history),
+      });
+    if (request.from !== undefined) {
+      const [named] = await selectRanges(cluster, ranges, current, request.from);
+      if (named !== undefined) return search(named.history, request.limit);
+      throw noArchiveFailure(
+        cluster,
+        `no reachable agent has an archived log that continues ${request.from}`,
+        problems,
       );
-      return { ...log, node, warnings };
-    });
+    }
+    let log = await search(current, request.limit);
+    for (const previous of abandonedHistories(ranges, current, request)) {
+      if (log.more) break;
+      const remaining = request.limit - log.changes.length;
+      const isOld = request.since === undefined && Date.parse(previous.until.at) < startMs;
+      if (remaining === 0 || isOld || log.hasOlderArchive || log.endsAtGap)
+        return { ...log, unsearched: previous };
+      try {
+        log = continuedIn(log, await search(previous.history, remaining));
+      } catch (error) {
+        const warning = `the history before a restore was not searched: ${searchProblem(error)}`;
+        return { ...log, warnings: [...log.warnings, warning] };
+      }
+    }
+    return log;
   });
 }
 
-async function warningsOf(link: NodeLink): Promise<string[]> {
-  const view = await link.call('peer.view', {}).catch(() => undefined);
-  const stale = `etcd is not healthy on ${link.nodeAddress.name}, so the newest changes may be missing`;
-  return [view?.etcd === 'healthy' ? [] : stale, clockProblem(link) ?? []].flat();
-}
-
-function boundOf(
-  moment: Moment | undefined,
-  { clock }: NodeLink,
-): { atMs: number } | { revision: number } | null {
-  if (moment === undefined || moment.kind === 'end') return null;
-  return moment.kind === 'time'
-    ? { atMs: Math.max(0, moment.atMs + clock.offsetMs) }
-    : { revision: moment.revision };
+function continuedIn(newer: HistoryLog, older: HistoryLog): HistoryLog {
+  return {
+    ...older,
+    changes: [...older.changes, ...newer.changes],
+    warnings: [...new Set([...newer.warnings, ...older.warnings])],
+  };
 }

@@ -18,7 +18,7 @@ const sampleKeysMax = 5;
 
 export interface Difference {
   readonly counts: Readonly<Record<KeyState, number>>;
-  /** The first few keys in each state, escaped. */
+  /** The first few keys in each state, or all of them with `--keys`, escaped. */
   readonly samples: Readonly<Record<KeyState, readonly string[]>>;
 }
 
@@ -58,9 +58,25 @@ export async function* pairKeys(
   }
 }
 
+/** Pairs only the keys that exist in `before` and not in `after`. */
+export async function* pairDeletedKeys(
+  before: AsyncIterator<StoredKey, void>,
+  after: AsyncIterator<StoredKey, void>,
+  liveKeys: AsyncIterator<LiveKey, void>,
+): AsyncGenerator<KeyPair> {
+  let kept = await after.next();
+  for await (const pair of pairKeys(before, liveKeys)) {
+    if (pair.source === undefined) continue;
+    const { key } = pair.source;
+    while (!kept.done && compareKeys(kept.value.key, key) < 0) kept = await after.next();
+    if (kept.done || compareKeys(kept.value.key, key) > 0) yield pair;
+  }
+}
+
 export async function summarize(
   pairs: AsyncIterable<KeyPair>,
   onProgress: (compared: number) => void,
+  listsAllKeys = false,
 ): Promise<Difference> {
   const counts = byState(() => 0);
   const samples = byState((): string[] => []);
@@ -68,7 +84,8 @@ export async function summarize(
   for await (const pair of pairs) {
     const state = stateOf(pair);
     counts[state] += 1;
-    if (counts[state] <= sampleKeysMax) samples[state].push(keyText((pair.source ?? pair.live)!.key));
+    if (listsAllKeys || counts[state] <= sampleKeysMax)
+      samples[state].push(keyText((pair.source ?? pair.live)!.key));
     compared += 1;
     if (compared % pageKeys === 0) onProgress(compared);
   }

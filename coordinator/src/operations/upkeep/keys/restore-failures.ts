@@ -2,10 +2,17 @@
 import { EtcdError } from '@etcd-agent/etcd';
 import { coordinator, sameCommand } from '../../../base/advice/coordinator.js';
 import { refusals, restoreCommand } from '../../../base/advice/refusals.js';
+import { shellWord } from '../../../base/advice/shell-word.js';
 import type { Remedy } from '../../../base/failure.js';
 import { Failure } from '../../../base/failure.js';
 import { etcdFailure } from '../../../cluster/members/etcd-failure.js';
-import { fullRestoreCommand, type KeyRestoreRequest, sourceText, underText } from './restore-request.js';
+import {
+  fullRestoreCommand,
+  type KeyRestoreRequest,
+  revisionsText,
+  sourceText,
+  underText,
+} from './restore-request.js';
 
 /**
  * Converts an error to a Failure that starts with `what`. Unexpected errors are returned unchanged.
@@ -14,7 +21,7 @@ import { fullRestoreCommand, type KeyRestoreRequest, sourceText, underText } fro
 export function restoreFailure(
   error: unknown,
   what: string,
-  { prefix, source }: KeyRestoreRequest,
+  { prefix, source, deleted }: KeyRestoreRequest,
   retention?: number | 'auto',
 ): unknown {
   const failure = (why: string, advice: Remedy) =>
@@ -36,23 +43,35 @@ export function restoreFailure(
   return 'revision' in source
     ? failure(
         `revision ${source.revision} has been compacted`,
-        revisionCompactedAdvice({ prefix, revision: source.revision, retention }),
+        deleted
+          ? refusals.comparisonOutdated()
+          : revisionCompactedAdvice({ prefix, revision: source.revision, retention }),
       )
     : failure('the revision of the comparison has been compacted', refusals.comparisonOutdated());
 }
 
-export function refuseFutureRevision({ prefix, source }: KeyRestoreRequest, current: string): void {
-  if (!('revision' in source) || BigInt(source.revision) <= BigInt(current)) return;
+export function refuseFutureRevision({ prefix, source, deleted }: KeyRestoreRequest, current: string): void {
+  if (!('revision' in source)) return;
+  const revision = deleted?.lastRevision ?? source.revision;
+  if (BigInt(revision) <= BigInt(current)) return;
   throw new Failure({
     exit: 'usage',
-    what: `revision ${source.revision} does not exist yet; the cluster is at revision ${current}`,
-    next: `${restoreCommand(prefix)} --revision N --dry-run   # N is a revision before the keys were deleted or changed`,
+    what: `revision ${revision} does not exist yet; the cluster is at revision ${current}`,
+    next: deleted
+      ? listDeletes(prefix)
+      : `${restoreCommand(prefix)} --revision N --dry-run   # N is a revision before the keys were deleted or changed`,
   });
 }
 
 /** Suggests a dry run with the parent prefix, because `data list` cannot show deleted keys. */
 export function noKeysFailure(request: KeyRestoreRequest): Failure {
-  const { prefix } = request;
+  const { prefix, deleted } = request;
+  if (deleted !== undefined)
+    return new Failure({
+      exit: 'failed',
+      what: `no key${underText(prefix)} was deleted at revision ${revisionsText(deleted)}`,
+      next: listDeletes(prefix),
+    });
   const parent = prefix.slice(0, prefix.slice(0, -1).lastIndexOf('/') + 1) || '/';
   const command = `${fullRestoreCommand({ ...request, prefix: parent, overwrite: false })} --dry-run`;
   return new Failure({
@@ -60,6 +79,10 @@ export function noKeysFailure(request: KeyRestoreRequest): Failure {
     what: `${sourceText(request)} has no keys${underText(prefix)}`,
     ...noKeysInSourceAdvice({ command: parent === prefix || prefix === '' ? undefined : command }),
   });
+}
+
+function listDeletes(prefix: string): string {
+  return `${coordinator()} data log ${shellWord(prefix.replace(/^-/, '\\x2d'))}   # lists the deletes and their revisions`;
 }
 
 function revisionCompactedAdvice({

@@ -12,7 +12,7 @@ import { isFromCluster } from '../../backup/snapshots/snapshot-file.js';
 import type { Change, Outline, Scope, Steps } from '../../runner/change.js';
 import type { FailoverKeyClient } from './failover-key-client.js';
 import { openKeyClient } from './failover-key-client.js';
-import { type Difference, keysAtRevision, pairKeys, summarize } from './key-difference.js';
+import { type Difference, keysAtRevision, pairDeletedKeys, pairKeys, summarize } from './key-difference.js';
 import { parseEscapedKey } from './key-text.js';
 import { onceASecond } from './once-a-second.js';
 import { deletionRanges, invalidPrefixReason } from './plan/deletion-ranges.js';
@@ -56,12 +56,14 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
   readonly duringAdoption = 'onceTaken';
   private readonly ranges: readonly KeyRange[];
   private snapshot: SnapshotSource | undefined;
+  private snapshotAfter: SnapshotSource | undefined;
   private shown: { readonly clusterId: string | undefined; readonly comparison: Comparison } | undefined;
 
   constructor(
     private readonly context: CommandContext,
     private readonly request: KeyRestoreRequest,
     private readonly onCompared: (comparison: Comparison) => void,
+    private readonly listsAllKeys: boolean,
   ) {
     this.ranges = restoreRanges(request.prefix);
   }
@@ -94,7 +96,7 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
   }
 
   outline(total: number, { cluster, comparison: { counts, revision } }: Observed): Outline {
-    const { prefix, source, overwrite } = this.request;
+    const { prefix, source, overwrite, deleted } = this.request;
     const { name } = cluster.topology;
     const steps = [
       ...(counts.missing > 0 ? [`restore the missing keys${underText(prefix)} (${counts.missing})`] : []),
@@ -107,7 +109,7 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
       confirmation: overwrite
         ? { question: `These keys in ${name} will get their values from ${sourceText(this.request)}.`, name }
         : { question: `Restore these keys in ${name} from ${sourceText(this.request)}?` },
-      before: { prefix, source, revision, counts },
+      before: { prefix, source, ...(deleted && { deleted }), revision, counts },
       resume: fullRestoreCommand(this.request),
     };
   }
@@ -152,6 +154,7 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
 
   close(): void {
     this.snapshot?.close();
+    this.snapshotAfter?.close();
   }
 
   private async compare(cluster: Cluster, reach: FailoverKeyClient): Promise<Comparison> {
@@ -159,7 +162,7 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
       request,
       context: { progress },
     } = this;
-    const { prefix, source } = request;
+    const { prefix, source, deleted } = request;
     const fail = (error: unknown): never => {
       throw restoreFailure(
         error,
@@ -169,9 +172,13 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
       );
     };
     if ('file' in source)
-      this.snapshot = await progress.phase('Verify the snapshot', () => SnapshotSource.open(source.path));
+      await progress.phase('Verify the snapshot', async () => {
+        this.snapshot = await SnapshotSource.open(source.path);
+        if (source.afterPath !== undefined) this.snapshotAfter = await SnapshotSource.open(source.afterPath);
+      });
     const backend = this.snapshot?.file.backend;
-    const sourceRevision = 'revision' in source ? source.revision : backend!.revision;
+    const newestRevision = 'revision' in source ? source.revision : backend!.revision;
+    const sourceRevision = deleted ? String(Number(deleted.revision) - 1) : newestRevision;
     const oneKey = { from: this.ranges[0]!.from, end: keyAfter(this.ranges[0]!.from) };
     const { revision } = await reach.call((client) => client.count(oneKey, '0')).catch(fail);
     refuseFutureRevision(request, revision);
@@ -179,6 +186,7 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
       summarize(
         this.pairs(reach, { revision, sourceRevision }),
         onceASecond((keys) => note(`${keys} keys`)),
+        this.listsAllKeys,
       ).catch(fail),
     );
     const { missing, changed, identical, leased } = difference.counts;
@@ -200,10 +208,18 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
     reach: FailoverKeyClient,
     { revision, sourceRevision }: Pick<Comparison, 'revision' | 'sourceRevision'>,
   ): AsyncGenerator<KeyPair> {
-    for (const range of this.ranges)
-      yield* pairKeys(
-        this.snapshot?.keys(range) ?? keysAtRevision(reach, range, sourceRevision),
-        keysAtRevision(reach, range, revision),
-      );
+    const { deleted } = this.request;
+    for (const range of this.ranges) {
+      const source =
+        this.snapshot?.keys(range, deleted && sourceRevision) ?? keysAtRevision(reach, range, sourceRevision);
+      const live = keysAtRevision(reach, range, revision);
+      if (deleted === undefined) yield* pairKeys(source, live);
+      else {
+        const after =
+          (this.snapshotAfter ?? this.snapshot)?.keys(range) ??
+          keysAtRevision(reach, range, deleted.lastRevision);
+        yield* pairDeletedKeys(source, after, live);
+      }
+    }
   }
 }

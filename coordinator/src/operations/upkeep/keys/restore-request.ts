@@ -9,11 +9,19 @@ interface FromSnapshot {
   readonly file: string;
   /** The file to read, which is temporary if the snapshot was downloaded or decrypted. */
   readonly path: string;
+  /** The file with the state after `deleted`, if that is not `path`. */
+  readonly afterPath?: string;
   readonly recoveryFile: string | undefined;
   readonly credentialsFile: string | undefined;
 }
 
 type SourceName = FromSnapshot | { readonly revision: string };
+
+/** Both ends are included. */
+export interface RevisionRange {
+  readonly revision: string;
+  readonly lastRevision: string;
+}
 
 export interface KeyRestoreRequest {
   /** Escaped as in the output of `data list`. Empty for `--all`. */
@@ -22,14 +30,25 @@ export interface KeyRestoreRequest {
   readonly overwrite: boolean;
   /** If set, a snapshot is the base from which the log was replayed. */
   readonly until?: ResolvedUntil;
+  /** Selects only the keys that existed before these revisions, and not after them. */
+  readonly deleted?: RevisionRange;
 }
 
-export function fullRestoreCommand({ prefix, source, overwrite, until }: KeyRestoreRequest): string {
-  const option =
-    'file' in source
-      ? `${snapshotOptions(source)}${until ? ` --until ${until.revision}` : ''}`
-      : `${until ? '--until' : '--revision'} ${source.revision}`;
-  return `${restoreCommand(prefix)} ${option}${overwrite ? ' --overwrite' : ''}`;
+export function fullRestoreCommand(request: KeyRestoreRequest): string {
+  return `${restoreCommand(request.prefix)} ${sourceOptions(request)}${request.overwrite ? ' --overwrite' : ''}`;
+}
+
+export function revisionsText<T extends string | number>({
+  revision,
+  lastRevision,
+}: Record<keyof RevisionRange, T>): string {
+  return revision === lastRevision ? String(revision) : `${revision}-${lastRevision}`;
+}
+
+function sourceOptions({ source, until, deleted }: KeyRestoreRequest): string {
+  const point = deleted ? `--deleted ${revisionsText(deleted)}` : until && `--until ${until.revision}`;
+  if ('revision' in source) return point ?? `--revision ${source.revision}`;
+  return point === undefined ? snapshotOptions(source) : `${snapshotOptions(source)} ${point}`;
 }
 
 function snapshotOptions({ file, recoveryFile, credentialsFile }: FromSnapshot): string {
@@ -44,7 +63,8 @@ export function underText(prefix: string): string {
   return prefix === '' ? '' : ` under ${prefix}`;
 }
 
-export function sourceText({ source, until }: KeyRestoreRequest): string {
+export function sourceText({ source, until, deleted }: KeyRestoreRequest): string {
+  if (deleted !== undefined) return `revision ${Number(deleted.revision) - 1}`;
   if (until !== undefined) return `revision ${until.revision}`;
   return 'file' in source ? source.file : `revision ${source.revision}`;
 }

@@ -27,9 +27,10 @@ export class SnapshotSource {
     return new SnapshotSource(file, openSync(file.path, 'r'), modifiedMs);
   }
 
-  async *keys(range: KeyRange): AsyncGenerator<StoredKey> {
+  /** @param revision an earlier one than the snapshot's, which it has not compacted */
+  async *keys(range: KeyRange, revision?: string): AsyncGenerator<StoredKey> {
     try {
-      yield* snapshotKeys((offset, length) => this.read(offset, length), range);
+      yield* snapshotKeys((offset, length) => this.read(offset, length), { ...range, revision });
     } catch (error) {
       this.requireUnchanged();
       throw error instanceof BoltError ? unusable(this.file, error.message) : error;

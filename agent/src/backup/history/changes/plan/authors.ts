@@ -3,78 +3,125 @@
  * attributed to the requests that could have caused it between the two nearest samples, if they all have the same user.
  */
 import {
-  compareKeys,
   type IndexRange,
-  isInRange,
   keyText,
-  type LogEntry,
+  prefixRange,
+  type RaftRequest,
   type RequestedWrite,
   type RevisionSample,
-  readRaftRequest,
   samplesAround,
 } from '@etcd-agent/etcd';
 import { loadLimits } from '@etcd-agent/protocol';
-import type { Row } from './change-list.js';
+import { latin1, type Row } from './row.js';
 
-interface Search extends IndexRange {
-  readonly row: Row;
-  readonly users: Set<string>;
+export interface AttributedRow extends Row {
+  readonly user: string | null;
+  readonly isExpiry: boolean;
+  /** If the request deleted a prefix, the number of its path segments. */
+  readonly prefixDepth: number | null;
+}
+
+/** The raft entries between two samples, and the rows that they caused. */
+interface Interval extends IndexRange {
+  readonly rowsByKey: Map<string, Row[]>;
+  readonly deletes: Row[];
   hasRevocation: boolean;
 }
 
-export class Authors {
-  private readonly searches: readonly Search[];
+type Cause = Pick<AttributedRow, 'user' | 'prefixDepth'>;
+type KeyWrite = Extract<RequestedWrite, { key: Uint8Array }>;
 
-  constructor(rows: readonly Row[], samples: readonly RevisionSample[]) {
-    this.searches = rows.flatMap((row) => {
-      const after = samplesAround(samples, row.revision)?.[0].minIndex;
-      const last = samplesAround(samples, row.lastRevision)?.[1].maxIndex;
-      return after === undefined || last === undefined
-        ? []
-        : [{ row, after, last, users: new Set<string>(), hasRevocation: false }];
-    });
+export function unattributed(row: Row): AttributedRow {
+  return { ...row, user: null, isExpiry: false, prefixDepth: null };
+}
+
+export class Authors {
+  private readonly intervals: Interval[] = [];
+  private readonly intervalsBySample = new Map<RevisionSample, Interval>();
+  private readonly causes = new Map<Row, Cause>();
+
+  /** @param rows of one revision each */
+  constructor(
+    rows: readonly Row[],
+    private readonly samples: readonly RevisionSample[],
+  ) {
+    for (const row of rows) {
+      const interval = this.intervalOf(row);
+      if (interval === undefined) continue;
+      if (row.operation === 'delete') interval.deletes.push(row);
+      for (const key of new Set([row.key, row.lastKey]))
+        interval.rowsByKey.set(key, [row].concat(interval.rowsByKey.get(key) ?? []));
+    }
   }
 
   needs({ after, last }: IndexRange): boolean {
-    return this.searches.some((search) => search.after < last && search.last > after);
+    return this.intervals.some((interval) => interval.after < last && interval.last > after);
   }
 
-  /** An entry may be added more than once. */
-  add({ index, data }: LogEntry): void {
-    const searches = this.searches.filter(({ after, last }) => after < index && index <= last);
-    const request = searches.length === 0 ? undefined : readRaftRequest({ type: 0, data }, 'bothBranches');
-    if (request === undefined) return;
-    for (const write of request.writes)
-      for (const search of searches) {
-        search.hasRevocation ||= write.kind === 'leaseRevocations';
-        if (couldCause(write, search.row))
-          search.users.add(keyText(request.user.subarray(0, loadLimits.userBytesMax)));
+  /** A request may be added more than once. */
+  add(index: number, request: RaftRequest): void {
+    const user = keyText(request.user.subarray(0, loadLimits.userBytesMax)) || null;
+    for (const interval of this.intervals.filter(({ after, last }) => after < index && index <= last))
+      for (const write of request.writes) {
+        interval.hasRevocation ||= write.kind === 'leaseRevocations';
+        if (!('key' in write)) continue;
+        const cause = { user, prefixDepth: prefixDepthOf(write) };
+        for (const row of possibleEffects(write, interval))
+          this.causes.set(row, combined(this.causes.get(row) ?? cause, cause));
       }
   }
 
-  of(row: Row): { readonly user: string | null; readonly isExpiry: boolean } {
-    const search = this.searches.find((each) => each.row === row);
-    const users = [...(search?.users ?? [])];
-    return {
-      user: (users.length === 1 && users[0]) || null,
-      isExpiry: row.operation === 'delete' && users.length === 0 && search?.hasRevocation === true,
-    };
+  attribute(row: Row): AttributedRow {
+    const cause = this.causes.get(row);
+    const isExpiry =
+      cause === undefined && row.leased === row.keys && this.intervalOf(row)?.hasRevocation === true;
+    return { ...unattributed(row), ...cause, isExpiry };
+  }
+
+  private intervalOf({ revision }: Row): Interval | undefined {
+    const [before, after] = samplesAround(this.samples, revision) ?? [];
+    if (before === undefined || after === undefined) return undefined;
+    if (!this.intervalsBySample.has(before)) {
+      const indexes = { after: before.minIndex, last: after.maxIndex };
+      const interval: Interval = { ...indexes, rowsByKey: new Map(), deletes: [], hasRevocation: false };
+      this.intervals.push(interval);
+      this.intervalsBySample.set(before, interval);
+    }
+    return this.intervalsBySample.get(before);
   }
 }
 
-function couldCause(write: RequestedWrite, row: Row): boolean {
-  if (!('key' in write) || (write.kind === 'puts') === (row.operation === 'delete')) return false;
-  const { key, operand } = write;
-  if (write.kind === 'puts')
-    return (
-      operand.length === row.valueBytes &&
-      compareKeys(key, row.key) === 0 &&
-      compareKeys(operand.subarray(0, row.value.length), row.value) === 0
+function possibleEffects({ kind, key, operand }: KeyWrite, { rowsByKey, deletes }: Interval): Row[] {
+  const from = latin1(key);
+  const sameKey = rowsByKey.get(from) ?? [];
+  if (kind === 'deletes') return sameKey.filter(({ operation }) => operation === 'delete');
+  if (kind === 'puts')
+    return sameKey.filter(
+      ({ operation, value, valueBytes }) =>
+        operation !== 'delete' &&
+        operand.length === valueBytes &&
+        latin1(operand.subarray(0, value.length)) === value,
     );
-  const range = { from: key, end: operand.length === 1 && operand[0] === 0 ? ('toLast' as const) : operand };
-  if (row.revision < row.lastRevision && compareKeys(key.subarray(0, row.prefix.length), row.prefix) === 0)
-    return true;
-  return [row.key, row.lastKey].some((each) =>
-    write.kind === 'deletes' ? compareKeys(key, each) === 0 : isInRange(each, range),
-  );
+  const end = latin1(operand);
+  const covers = (each: string) => each >= from && (end === '\0' || each < end);
+  const covered = deletes.filter((row) => covers(row.key) || covers(row.lastKey));
+  // A request causes only one revision, and an expiry cannot explain the delete of a key without a lease.
+  const permanent = covered.filter(({ leased, keys }) => leased < keys);
+  return permanent.length > 0 ? permanent : covered;
+}
+
+function prefixDepthOf({ kind, key, operand }: KeyWrite): number | null {
+  if (kind !== 'rangeDeletes') return null;
+  const { end } = prefixRange(key);
+  if (end === 'toLast' || latin1(end) !== latin1(operand)) return null;
+  return latin1(key).split('/').filter(Boolean).length;
+}
+
+/** The narrower of two requests is the more likely cause, but that is too uncertain to name its user. */
+function combined(a: Cause, b: Cause): Cause {
+  return {
+    user: a.user === b.user ? a.user : null,
+    prefixDepth:
+      a.prefixDepth === null || b.prefixDepth === null ? null : Math.max(a.prefixDepth, b.prefixDepth),
+  };
 }

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { Authors } from './authors.js';
 import { ChangeList } from './change-list.js';
 
 /** Each change has its own revision, starting at 1, and follows the previous one after `stepMs`. */
@@ -12,9 +13,12 @@ function list(changes: readonly string[], { limit = 50, stepMs = 1_000 } = {}) {
   const collector = new ChangeList(limit, samples);
   [...changes.entries()].reverse().every(([at, text]) => {
     const [operation, key] = text.split(' ') as ['create', string];
-    return collector.add({ revision: at + 1, operation, key: Buffer.from(key), value: Buffer.alloc(0) });
+    return collector.add(
+      { revision: at + 1, operation, key: Buffer.from(key), value: Buffer.alloc(0), hasLease: false },
+      0,
+    );
   });
-  const { rows, more } = collector.finish();
+  const { rows, more } = collector.summarize(new Authors(collector.finish(), samples));
   return {
     more,
     rows: rows.map((row) => `${row.revision}-${row.lastRevision} ${row.operation} ${row.prefix} ${row.keys}`),
@@ -45,4 +49,16 @@ it('the limit never cuts a mass delete, whose undo would then be partial', () =>
     more: true,
     rows: ['1-8 delete /ns/ 6'],
   });
+});
+
+it('the batches of data delete are one entry, even if they have more keys than can be tracked', () => {
+  const collector = new ChangeList(50, []);
+  for (let at = 120_000; at > 0; at -= 1) {
+    const key = Buffer.from(`/ns/${at}`);
+    collector.add(
+      { revision: Math.ceil(at / 50_000), operation: 'delete', key, value: key, hasLease: false },
+      0,
+    );
+  }
+  expect(collector.summarize(new Authors(collector.finish(), [])).rows).toMatchObject([{ keys: 120_000 }]);
 });

@@ -1,98 +1,124 @@
 /** Collects the newest changes up to a limit, and summarizes each mass delete in one row. */
-import { earlyMsMax, type RevisionSample, type StoredChange, samplesAround } from '@etcd-agent/etcd';
-import { historyLimits } from '@etcd-agent/protocol';
+import { keyText, type RevisionSample, type StoredChange } from '@etcd-agent/etcd';
+import { historyLimits, type KeyChange } from '@etcd-agent/protocol';
+import { type AttributedRow, type Authors, unattributed } from './authors.js';
+import { DeleteRun, type Transaction, trackedKeysMax } from './delete-run.js';
+import { joinMassDeletes } from './mass-deletes.js';
+import { joined, type Row, rowOf, shownKey } from './row.js';
 
-/** `revision` and `key` are those of the oldest change in the row. */
-export interface Row extends StoredChange {
-  readonly lastRevision: number;
-  readonly lastKey: Uint8Array;
-  readonly keys: number;
-  readonly prefix: Uint8Array;
-  /** `value` may be truncated. */
-  readonly valueBytes: number;
-}
+/** Each delete request stays in memory until its user is known. Older ones are left for the next page. */
+const deleteRequestsMax = 200_000;
 
-/** This many deletes in quick succession count as one, as when Kubernetes deletes a namespace. */
-const massRequests = 5;
-/** Without timestamps, deletes belong together if at most this many revisions lie between them. */
-const revisionsApartMax = 10;
-const trackedKeysMax = 100_000;
+/** Expiries have their own runs, because they would otherwise connect unrelated deletes. */
+type RunKind = 'leased' | 'permanent';
 
 export class ChangeList {
-  private readonly rows: Row[] = [];
-  /** The deletes that older ones may still join: one row per revision, until they count as a mass delete. */
-  private run: Row[] = [];
-  private readonly deleted = new Set<string>();
-  private more = false;
+  private readonly puts: Row[] = [];
+  private readonly closedRuns: (readonly Row[])[] = [];
+  private readonly openRuns = new Map<RunKind, DeleteRun>();
+  private transaction: Transaction | undefined;
+  /** An estimate, because a run is split differently once its users are known. */
+  private rowCount = 0;
+  private deleteRequests = 0;
+  private newestOmitted: number | undefined;
 
   constructor(
     private readonly limit: number,
     private readonly samples: readonly RevisionSample[],
   ) {}
 
-  /** Takes the changes newest first. Returns false if older ones are no longer needed. */
-  add(change: StoredChange): boolean {
-    const id = Buffer.from(change.key).toString('latin1');
-    // An undo to the start of the run could not restore a key that was created during it.
-    if (this.isApart(change.revision) || (change.operation === 'create' && this.deleted.has(id)))
-      this.closeRun();
-    const isFull = this.rows.length >= this.limit;
-    if (change.operation === 'delete' && (!isFull || this.run.length > 0)) {
-      if (this.deleted.size < trackedKeysMax) this.deleted.add(id);
-      const joins = this.run.at(-1)?.revision === change.revision || this.run.length >= massRequests;
-      this.run.push(joins ? joined(this.run.pop()!, rowOf(change)) : rowOf(change));
-    } else if (isFull) this.more = true;
-    else this.rows.push(rowOf(change));
-    // An incomplete run would suggest an undo that restores only some of its keys.
-    return !this.more || this.run.length > 0;
+  /**
+   * Takes the changes newest first. Returns false if older ones are no longer needed.
+   * @param leased the number of leased keys that this change's revision deleted
+   */
+  add(change: StoredChange, leased: number): boolean {
+    if (change.revision !== this.transaction?.revision) {
+      this.finishTransaction();
+      // The limit must not cut a mass delete, whose undo would then restore only some of its keys.
+      if (this.newestOmitted !== undefined && !this.openRuns.has('permanent')) return false;
+      this.transaction = { revision: change.revision, puts: [], deletes: undefined, deletedKeys: [] };
+    }
+    const { puts, deletes, deletedKeys } = this.transaction;
+    const row = rowOf(change);
+    if (row.operation === 'delete') {
+      this.transaction.deletes = deletes === undefined ? { ...row, leased } : joined(deletes, row);
+      if (deletedKeys.length < trackedKeysMax) deletedKeys.push(row.key);
+    } else puts.push(row);
+    return true;
+  }
+
+  /** Returns the rows whose authors `summarize` needs. */
+  finish(): Row[] {
+    this.finishTransaction();
+    for (const kind of this.openRuns.keys()) this.closeRun(kind);
+    return [...this.puts, ...this.closedRuns.flat()];
   }
 
   /** Returns the rows, newest first. */
-  finish(): { readonly rows: readonly Row[]; readonly more: boolean } {
-    this.closeRun();
-    const rows = this.rows.toSorted((a, b) => b.lastRevision - a.lastRevision);
-    return { rows: rows.slice(0, this.limit), more: this.more || rows.length > this.limit };
+  summarize(authors: Authors): { readonly rows: readonly AttributedRow[]; readonly more: boolean } {
+    const attribute = (rows: readonly Row[]) => rows.map((row) => authors.attribute(row));
+    const rows = [...this.closedRuns.map(attribute).flatMap(joinMassDeletes), ...attribute(this.puts)]
+      .filter(({ lastRevision }) => lastRevision >= (this.newestOmitted ?? 0))
+      .sort((a, b) => b.lastRevision - a.lastRevision);
+    return {
+      rows: rows.slice(0, this.limit),
+      more: this.newestOmitted !== undefined || rows.length > this.limit,
+    };
   }
 
-  private isApart(revision: number): boolean {
-    const newer = this.run.at(-1)?.revision ?? revision;
-    if (newer === revision) return false;
-    const [fromMs, untilMs] = [revision, newer].map((each) => samplesAround(this.samples, each)?.[0].atMs);
-    return fromMs === undefined || untilMs === undefined
-      ? newer - revision > revisionsApartMax
-      : untilMs - fromMs > earlyMsMax;
+  private finishTransaction(): void {
+    const { transaction, openRuns } = this;
+    if (transaction === undefined) return;
+    this.transaction = undefined;
+    const { revision, puts, deletes } = transaction;
+    const ownKind = deletes && (deletes.leased === deletes.keys ? 'leased' : 'permanent');
+    for (const [kind, run] of openRuns)
+      if (this.deleteRequests >= deleteRequestsMax || !run.canExtendTo(transaction, kind === ownKind))
+        this.closeRun(kind);
+    if (ownKind !== undefined) {
+      if (!openRuns.has(ownKind) && this.admits(revision)) openRuns.set(ownKind, new DeleteRun(this.samples));
+      this.deleteRequests += 1;
+    }
+    for (const [kind, run] of openRuns) run.extendTo(transaction, kind === ownKind);
+    for (const put of puts) {
+      if (!this.admits(revision)) break;
+      this.puts.push(put);
+      this.rowCount += 1;
+    }
   }
 
-  private closeRun(): void {
-    const { run } = this;
-    // `data delete` removes a prefix in several batches.
-    const isMass =
-      run.length >= massRequests || (run.length > 1 && run.slice(1).every(({ keys }) => keys >= 100));
-    this.rows.push(...(isMass ? [run.reduce(joined)] : run));
-    this.run = [];
-    this.deleted.clear();
+  /** Returns whether another row fits, and records the omission if it does not. */
+  private admits(revision: number): boolean {
+    if (this.rowCount >= this.limit || this.deleteRequests >= deleteRequestsMax)
+      this.newestOmitted ??= revision;
+    return this.newestOmitted === undefined;
+  }
+
+  private closeRun(kind: RunKind): void {
+    const { rows } = this.openRuns.get(kind)!;
+    this.openRuns.delete(kind);
+    this.closedRuns.push(rows);
+    this.rowCount += joinMassDeletes(rows.map(unattributed)).length;
   }
 }
 
-/** Copies the bytes, which would otherwise keep whole database pages in memory. */
-function rowOf({ revision, operation, ...change }: StoredChange): Row {
-  const key = Buffer.from(change.key);
-  const value = Buffer.from(change.value.subarray(0, historyLimits.valueBytesMax));
+export function describeRow(
+  row: AttributedRow,
+  searchedBytes: number,
+  withValue: boolean,
+): Omit<KeyChange, 'at'> {
+  const { revision, lastRevision, operation, keys, leased, user, value } = row;
+  const key = Buffer.from(shownKey(row, searchedBytes), 'latin1');
+  const hasValue = withValue && operation !== 'delete';
   return {
     revision,
-    lastRevision: revision,
-    operation,
-    key,
-    lastKey: key,
-    prefix: key,
-    keys: 1,
-    value,
-    valueBytes: change.value.length,
+    lastRevision,
+    operation: row.isExpiry ? 'expire' : operation,
+    key: keyText(key.subarray(0, historyLimits.keyBytesMax)),
+    keys,
+    leased,
+    user,
+    ...(hasValue && { value: keyText(Buffer.from(value, 'latin1')) }),
+    truncated: key.length > historyLimits.keyBytesMax || (hasValue && row.valueBytes > value.length),
   };
-}
-
-function joined(newer: Row, older: Row): Row {
-  const differsAt = newer.prefix.findIndex((byte, at) => byte !== older.prefix[at]);
-  const prefix = differsAt === -1 ? newer.prefix : newer.prefix.subarray(0, differsAt);
-  return { ...newer, revision: older.revision, key: older.key, keys: newer.keys + older.keys, prefix };
 }

@@ -1,0 +1,68 @@
+/**
+ * A run is a series of deletes in quick succession, between which none of the deleted keys was written. For any part of
+ * a run, the state before it therefore has the last value of each deleted key, and the state after it lacks exactly
+ * those keys. The undo relies on this.
+ */
+import { earlyMsMax, type RevisionSample, samplesAround } from '@etcd-agent/etcd';
+import type { Row } from './row.js';
+
+/** The changes of one revision. */
+export interface Transaction {
+  readonly revision: number;
+  readonly puts: Row[];
+  deletes: Row | undefined;
+  /** At most `trackedKeysMax`. */
+  readonly deletedKeys: string[];
+}
+
+/** Limits the memory of a run. Beyond it, any key counts as one of the run's. */
+export const trackedKeysMax = 100_000;
+/** Without timestamps, deletes belong together if at most this many revisions lie between them. */
+const revisionsApartMax = 10;
+
+/** Grows backward in time. */
+export class DeleteRun {
+  /** One row per revision, newest first. */
+  readonly rows: Row[] = [];
+  private readonly deleted = new Set<string>();
+  private readonly created = new Set<string>();
+  /** The keys of deletes that are not part of this run, such as expiries. */
+  private readonly deletedByOthers = new Set<string>();
+
+  constructor(private readonly samples: readonly RevisionSample[]) {}
+
+  canExtendTo({ revision, puts, deletedKeys }: Transaction, isMember: boolean): boolean {
+    if (this.isApart(revision) || puts.some((put) => this.conflictsWith(put))) return false;
+    if (!isMember || this.created.size === 0) return true;
+    return deletedKeys.length < trackedKeysMax && !deletedKeys.some((key) => mayContain(this.created, key));
+  }
+
+  /** @param isMember whether the transaction's deletes are part of this run */
+  extendTo({ puts, deletes, deletedKeys }: Transaction, isMember: boolean): void {
+    if (isMember) this.rows.push(deletes!);
+    for (const key of deletedKeys) track(isMember ? this.deleted : this.deletedByOthers, key);
+    for (const { operation, key } of puts) if (operation === 'create') track(this.created, key);
+  }
+
+  private conflictsWith({ operation, key }: Row): boolean {
+    // An update may have attached the lease with which the key expired, and an undo must not restore that key.
+    return mayContain(this.deleted, key) || (operation === 'update' && mayContain(this.deletedByOthers, key));
+  }
+
+  private isApart(revision: number): boolean {
+    const newer = this.rows.at(-1)!.revision;
+    const fromMs = samplesAround(this.samples, revision)?.[0].atMs;
+    const untilMs = samplesAround(this.samples, newer)?.[0].atMs;
+    return fromMs === undefined || untilMs === undefined
+      ? newer - revision > revisionsApartMax
+      : untilMs - fromMs > earlyMsMax;
+  }
+}
+
+function track(keys: Set<string>, key: string): void {
+  if (keys.size < trackedKeysMax) keys.add(key);
+}
+
+function mayContain(keys: ReadonlySet<string>, key: string): boolean {
+  return keys.size >= trackedKeysMax || keys.has(key);
+}

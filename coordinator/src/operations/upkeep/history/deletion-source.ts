@@ -1,0 +1,72 @@
+/** Finds the two states that `data restore --deleted` compares: before the first delete, and after the last one. */
+import { compactedRevision } from '@etcd-agent/etcd';
+import { linuxFiles } from '@etcd-agent/platform';
+import { coordinator } from '../../../base/advice/coordinator.js';
+import { runAgain } from '../../../base/advice/retry.js';
+import type { CommandContext } from '../../../base/context.js';
+import { Failure } from '../../../base/failure.js';
+import type { Moment } from '../../../base/moments.js';
+import type { Cluster } from '../../../cluster/record/open-cluster.js';
+import { type ReplayedFile, withPointInTime } from '../../backup/history/point-in-time.js';
+import type { KeyRestoreRequest, RevisionRange } from '../keys/restore-request.js';
+import { findLiveRevision } from './live-revision.js';
+
+interface DeletionRequest {
+  readonly deleted: RevisionRange;
+  readonly from: string | undefined;
+  readonly recoveryFile: string | undefined;
+  readonly credentialsFile: string | undefined;
+}
+
+/** Replayed files exist only until `use` returns. */
+export async function withDeletionSource<T>(
+  context: CommandContext,
+  cluster: Cluster,
+  { deleted, from, ...access }: DeletionRequest,
+  use: (source: KeyRestoreRequest['source']) => Promise<T>,
+): Promise<T> {
+  const before = Number(deleted.revision) - 1;
+  if (from === undefined && (await findLiveRevision(context, cluster, momentAt(before))) !== undefined)
+    return use({ revision: String(before) });
+  const withReplay = (revision: number, useFile: (file: ReplayedFile) => Promise<T>) => {
+    let isReplayed = false;
+    const request = { until: momentAt(revision), argument: from, option: '--from', ...access } as const;
+    return withPointInTime(context, cluster, request, (file) => {
+      isReplayed = true;
+      return useFile(file);
+    }).catch((error: unknown) => {
+      throw isReplayed ? error : withDeletionAdvice(error, cluster, access.recoveryFile);
+    });
+  };
+  return withReplay(Number(deleted.lastRevision), async (after) => {
+    const compacted = await compactedRevision((offset, length) =>
+      linuxFiles.readRange(after.path, offset, length),
+    );
+    // The result of a replay has its own history, so one replay is usually enough.
+    if (compacted <= before) return use({ file: after.name, path: after.path, ...access });
+    return withReplay(before, ({ name, path }) =>
+      use({ file: name, path, afterPath: after.path, ...access }),
+    );
+  });
+}
+
+function momentAt(revision: number): Moment {
+  return { kind: 'revision', revision, typed: String(revision) };
+}
+
+/** A refused replay suggests a nearby `--until`, which cannot be combined with `--deleted`. */
+function withDeletionAdvice(
+  error: unknown,
+  { topology }: Cluster,
+  recoveryFile: string | undefined,
+): unknown {
+  if (!(error instanceof Failure) || error.parts.exit !== 'refused') return error;
+  const next = [
+    `${coordinator()} data log PREFIX   # prints the undo commands that are still possible`,
+    ...(topology.snapshots?.s3 && !recoveryFile
+      ? [`to search the bucket too, ${runAgain} with --recovery-file FILE`]
+      : []),
+    `${coordinator()} snapshot list   # a snapshot may still have the keys`,
+  ];
+  return new Failure({ ...error.parts, next: next.join('\n') }, { cause: error });
+}

@@ -1,0 +1,35 @@
+/** Decides whether a change can be undone, and from which source. */
+import type { KeyChange } from '@etcd-agent/protocol';
+import type { LocatedRange } from '../../../backup/history/plan/windows.js';
+
+export type Undo =
+  /** `from` selects a history that a restore has abandoned. */
+  | { readonly kind: 'restore'; readonly keys: number; readonly from: string | undefined }
+  | { readonly kind: 'none'; readonly reason: 'notDeleted' | 'leased' | 'outsideWindow' | 'olderAgent' };
+
+/** The states of one history that can still be read. */
+export interface UndoSources {
+  /** The oldest revision that etcd has. Null if the history is abandoned. */
+  readonly compacted: number | null;
+  readonly ranges: readonly LocatedRange[];
+}
+
+export function planUndo(
+  { operation, revision, lastRevision, keys, leased }: Omit<KeyChange, 'at'>,
+  { compacted, ranges }: UndoSources,
+): Undo {
+  if (operation !== 'delete') return { kind: 'none', reason: 'notDeleted' };
+  if (leased === keys) return { kind: 'none', reason: 'leased' };
+  // An older agent joins unrelated deletes, and ignores the updates between them.
+  if (leased === undefined && revision < lastRevision) return { kind: 'none', reason: 'olderAgent' };
+  const restore = { kind: 'restore', keys: keys - (leased ?? 0), from: undefined } as const;
+  const isCurrent = compacted !== null;
+  if (isCurrent && compacted < revision) return restore;
+  const base = ranges
+    .filter(({ from }) => from.revision < revision)
+    // The current archive has grown since its ranges were listed.
+    .filter(({ until, afterGap }) => until.revision >= lastRevision || (isCurrent && afterGap === null))
+    .sort((a, b) => b.from.revision - a.from.revision)[0];
+  if (base === undefined) return { kind: 'none', reason: 'outsideWindow' };
+  return isCurrent ? restore : { ...restore, from: `${base.where}:${base.name}` };
+}

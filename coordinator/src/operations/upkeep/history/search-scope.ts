@@ -1,0 +1,51 @@
+/** Decides how much of the archive `data log` searches. Each snapshot that the search passes costs a replay. */
+import type { Moment } from '../../../base/moments.js';
+import type { LocatedRange } from '../../backup/history/plan/windows.js';
+
+/** Without `--since`, the search covers at least this period. */
+const recentMs = 3_600_000;
+
+export interface Period {
+  readonly since: Moment | undefined;
+  readonly until: Moment | undefined;
+}
+
+export function recentStartMs({ until }: Period, nowMs: number): number {
+  return (until?.kind === 'time' ? until.atMs : nowMs) - recentMs;
+}
+
+/**
+ * Returns the snapshot at which a search without `--since` stops, or undefined if it covers the whole archive.
+ * @param ranges of one history on one host
+ * @param revision the newest one that must be read from the archive
+ */
+export function recentBase(
+  ranges: readonly LocatedRange[],
+  revision: number,
+  startMs: number,
+): LocatedRange['from'] | undefined {
+  return ranges
+    .map(({ from }) => from)
+    .sort((a, b) => a.revision - b.revision)
+    .slice(1)
+    .findLast((from) => from.revision < revision && Date.parse(from.at) <= startMs);
+}
+
+/** Returns the last range of each abandoned history that overlaps the period, newest first. */
+export function abandonedHistories(
+  ranges: readonly LocatedRange[],
+  current: string | undefined,
+  { since, until }: Period,
+): LocatedRange[] {
+  return ranges
+    .filter(({ history }) => history !== current)
+    .filter((range) => since === undefined || compare(range.until, since) >= 0)
+    .filter((range) => until === undefined || compare(range.from, until) <= 0)
+    .sort((a, b) => b.until.at.localeCompare(a.until.at))
+    .filter(({ history }, at, all) => all.findIndex((other) => other.history === history) === at);
+}
+
+function compare({ revision, at }: LocatedRange['from'], moment: Moment): number {
+  if (moment.kind === 'end') return -1;
+  return moment.kind === 'time' ? Date.parse(at) - moment.atMs : revision - moment.revision;
+}
