@@ -25,16 +25,16 @@ class Wal {
     this.record(recordType.crc, new Uint8Array());
   }
 
-  entry(index: number, text: string): this {
-    return this.record(recordType.entry, encodeMessage(0n, 2n, BigInt(index), text));
+  entry(index: number, text: string, term = 2n): this {
+    return this.record(recordType.entry, encodeMessage(0n, term, BigInt(index), text));
   }
 
-  commit(index: number): this {
-    return this.record(recordType.state, encodeMessage(2n, 1n, BigInt(index)));
+  commit(index: number, term = 2n): this {
+    return this.record(recordType.state, encodeMessage(term, 1n, BigInt(index)));
   }
 
-  snapshot(index: number): this {
-    return this.record(recordType.snapshot, encodeMessage(BigInt(index), 2n));
+  snapshot(index: number, term = 2n): this {
+    return this.record(recordType.snapshot, encodeMessage(BigInt(index), term));
   }
 
   rollOver(): this {
@@ -75,13 +75,40 @@ describe('the WAL entry reader', () => {
 
   it('omits entries that a new leader overwrote', async () => {
     const wal = new Wal().entry(1, 'a').entry(2, 'lost').entry(3, 'lost').commit(1);
-    expect(await wal.entry(2, 'b').commit(3).read()).toEqual(['a', 'b']);
+    expect(await wal.entry(2, 'b').commit(2).read()).toEqual(['a', 'b']);
   });
 
   it("omits entries that the leader's snapshot replaced, but not those after a local snapshot", async () => {
     const wal = new Wal().entry(1, 'a').entry(2, 'b').commit(1).snapshot(1).commit(2);
     wal.entry(3, 'lost').snapshot(9).entry(10, 'c').commit(10);
     expect(await wal.read()).toEqual(['a', 'b', 'c']);
+  });
+
+  describe("omits a deposed leader's entries if the commit index precedes the snapshot record, as before etcd 3.4.8", () => {
+    const deposed = () => new Wal().entry(1, 'a').commit(1).entry(2, 'lost').entry(3, 'lost');
+
+    it.each([2, 3, 9])('with a snapshot at index %i', async (index) => {
+      const wal = deposed().commit(index, 3n);
+      expect(await wal.read()).toEqual(['a']);
+      wal
+        .snapshot(index, 3n)
+        .entry(index + 1, 'b', 3n)
+        .commit(index + 1, 3n);
+      expect(await wal.read()).toEqual(['b']);
+    });
+
+    it('with entries that were saved together with the snapshot', async () => {
+      expect(await deposed().entry(10, 'b', 3n).commit(10, 3n).snapshot(9, 3n).read()).toEqual(['a', 'b']);
+    });
+  });
+
+  it('returns committed entries of an earlier term once another record follows', async () => {
+    expect(await new Wal().entry(1, 'a').commit(1, 3n).entry(2, 'b', 3n).read()).toEqual(['a']);
+    expect(await new Wal().entry(1, 'a').commit(1, 3n).commit(1, 4n).read()).toEqual(['a']);
+  });
+
+  it('keeps its entries if a local snapshot precedes their commit index', async () => {
+    expect(await new Wal().entry(1, 'a').entry(2, 'b').snapshot(1).commit(2).read()).toEqual(['a', 'b']);
   });
 
   it('waits for a record that etcd is still writing', async () => {

@@ -2,7 +2,7 @@
  * Follows the WAL of a running member and returns its committed raft entries in log order. The caller supplies the file
  * access. raft-request.ts decodes the entries.
  */
-import { FieldReader, Malformed } from '../protobuf.js';
+import { FieldReader, Malformed, Message } from '../protobuf.js';
 import { crc32c } from './crc32c.js';
 import { frameHeadBytes, readFrameHead, readRecord, recordType, type WalRecord } from './wal-record.js';
 
@@ -34,6 +34,8 @@ export class WalEntryReader {
   private pending: RaftEntry[] = [];
   private pendingBytes = 0;
   private commit = 0;
+  private term = 0;
+  private previousType: number | undefined;
   private offset = 0;
   private crc: number | undefined;
   /** The segment after the current one. Once it exists, etcd no longer writes to the current one. */
@@ -107,28 +109,73 @@ export class WalEntryReader {
     }
   }
 
+  /** The checksum does not cover a record's type, so each record must also have the shape of its type. */
   private take({ type, data }: WalRecord, committed: RaftEntry[]): void {
-    if (type === recordType.entry) {
-      const entry = readEntry(data);
-      // A new leader overwrites the entries that its predecessor did not commit.
-      while ((this.pending.at(-1)?.index ?? 0) >= entry.index)
-        this.pendingBytes -= this.pending.pop()!.data.length;
-      this.pending.push(entry);
-      this.pendingBytes += entry.data.length;
-      this.lastIndex = entry.index;
-      if (this.pendingBytes > uncommittedBytesMax) throw new Malformed('too many entries are uncommitted');
-    } else if (type === recordType.snapshot && numberAt(data, 1) > this.commit) {
-      // A snapshot from the leader replaces the local entries, which may never have been committed.
-      this.pending = [];
-      this.pendingBytes = 0;
-    } else if (type === recordType.state) {
-      this.commit = numberAt(data, 3);
-      const count = this.pending.findLastIndex(({ index }) => index <= this.commit) + 1;
-      for (const entry of this.pending.splice(0, count)) {
-        this.pendingBytes -= entry.data.length;
-        committed.push(entry);
-      }
+    const isMetadata = type === recordType.metadata && this.previousType === recordType.crc;
+    if (type === recordType.entry) this.takeEntry(readEntry(data), committed);
+    else if (type === recordType.state) this.takeState(data, committed);
+    else if (type === recordType.snapshot) this.takeSnapshot(data);
+    else if (type !== recordType.crc && !isMetadata)
+      throw new Malformed(`${this.segment} has an unexpected record at byte ${this.offset}`);
+    this.previousType = type;
+  }
+
+  private takeEntry(entry: RaftEntry, committed: RaftEntry[]): void {
+    this.release(committed);
+    // Only a snapshot from the leader skips indexes.
+    if (entry.index > this.lastIndex + 1) this.discardPending();
+    // A new leader overwrites the entries that its predecessor did not commit.
+    while ((this.pending.at(-1)?.index ?? 0) >= entry.index)
+      this.pendingBytes -= this.pending.pop()!.data.length;
+    this.pending.push(entry);
+    this.pendingBytes += entry.data.length;
+    this.lastIndex = entry.index;
+    if (this.pendingBytes > uncommittedBytesMax) throw new Malformed('too many entries are uncommitted');
+  }
+
+  /**
+   * Before 3.4.8, etcd saves the commit index of a received snapshot ahead of the snapshot's record. An entry of an
+   * earlier term therefore counts as committed only if the next record does not replace it.
+   */
+  private takeState(state: Uint8Array, committed: RaftEntry[]): void {
+    const term = numberAt(state, 1);
+    const commit = numberAt(state, 3);
+    if (term === 0) throw new Malformed('a raft state has no term');
+    // Each segment begins by repeating the state.
+    if (term === this.term && commit === this.commit) return;
+    this.release(committed);
+    this.term = term;
+    this.commit = commit;
+    if (commit > this.lastIndex) this.discardPending();
+    else if (this.pendingAt(commit)?.term === term) this.release(committed);
+  }
+
+  /** As in raft, a snapshot replaces a log that does not contain its last entry. */
+  private takeSnapshot(snapshot: Uint8Array): void {
+    const fields = new Message(snapshot);
+    const index = fields.number(1);
+    if (fields.flag(3)) throw new Malformed('a snapshot record has the fields of another record');
+    if (index >= (this.pending[0]?.index ?? 0) && this.pendingAt(index)?.term !== fields.number(2))
+      this.discardPending();
+  }
+
+  /** The pending entries have consecutive indexes. */
+  private pendingAt(index: number): RaftEntry | undefined {
+    return this.pending[index - (this.pending[0]?.index ?? 0)];
+  }
+
+  private release(committed: RaftEntry[]): void {
+    const first = this.pending[0];
+    if (first === undefined || first.index > this.commit) return;
+    for (const entry of this.pending.splice(0, this.commit - first.index + 1)) {
+      this.pendingBytes -= entry.data.length;
+      committed.push(entry);
     }
+  }
+
+  private discardPending(): void {
+    this.pending = [];
+    this.pendingBytes = 0;
   }
 }
 
@@ -143,6 +190,8 @@ function readEntry(message: Uint8Array): RaftEntry {
     else if (fields.field === 4) entry.data = fields.bytes();
   }
   if (entry.index === 0) throw new Malformed('a raft entry has no index');
+  if (entry.term === 0 || !Number.isSafeInteger(entry.term))
+    throw new Malformed('a raft entry has no valid term');
   return entry;
 }
 
