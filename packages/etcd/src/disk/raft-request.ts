@@ -1,5 +1,5 @@
 /** Classifies a raft entry, and extracts its user and its writes. Auth requests are never decoded. */
-import { FieldReader, Message } from '../protobuf.js';
+import { FieldReader, Malformed, Message } from '../protobuf.js';
 import type { RaftEntry } from './wal-entries.js';
 
 export type RequestedWrite =
@@ -46,14 +46,23 @@ export function changesData({ type, data }: RaftEntry): boolean {
   if (type !== 0 || bytesAt(data, request.header) === undefined) return false;
   for (const fields = new FieldReader(data); fields.next(); ) {
     const { field } = fields;
-    // The alarm action 0 only lists the alarms.
-    if (field === request.alarm) return new Message(fields.bytes()).flag(1);
-    if (field === request.delete)
-      return !isEmptyRange(bytesAt(fields.bytes(), 1) ?? noBytes, bytesAt(fields.bytes(), 2) ?? noBytes);
+    if (field === request.alarm || field === request.delete) return !hasNoEffect(field, fields.bytes());
     if ((field >= request.put && field <= request.leaseCheckpoint) || authChanges.includes(field))
       return true;
   }
   return false;
+}
+
+/** A client can send fields that this decoder does not support. Archiving such a request is always safe. */
+function hasNoEffect(field: typeof request.alarm | typeof request.delete, body: Uint8Array): boolean {
+  try {
+    // The alarm action 0 only lists the alarms.
+    if (field === request.alarm) return !new Message(body).flag(1);
+    return isEmptyRange(bytesAt(body, 1) ?? noBytes, bytesAt(body, 2) ?? noBytes);
+  } catch (error) {
+    if (error instanceof Malformed) return false;
+    throw error;
+  }
 }
 
 /** @param data of an entry for which `changesData` is true */

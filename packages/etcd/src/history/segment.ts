@@ -55,7 +55,8 @@ export function decodeSegment(
 ): Segment {
   if (!isSegmentIntact(bytes)) throw new Malformed(`${name} is truncated or altered`);
   const segment = parse(bytes.subarray(checksumBytes));
-  if (segment === undefined) throw new Malformed(`${name} is not a log segment that this release can read`);
+  if (segment === undefined || !isOrdered(segment))
+    throw new Malformed(`${name} is not a log segment that this release can read`);
   const { history, after = segment.after, last = segment.last } = expected;
   if (segment.history !== history || segment.after !== after || segment.last !== last)
     throw new Malformed(`${name} contains other entries than its name says`);
@@ -67,6 +68,12 @@ export function isSegmentIntact(bytes: Uint8Array): boolean {
     .update(bytes.subarray(checksumBytes))
     .digest()
     .equals(bytes.subarray(0, checksumBytes));
+}
+
+/** A replay would silently skip an entry that is out of order. */
+function isOrdered({ after, last, entries }: Segment): boolean {
+  if (!Number.isSafeInteger(after) || !Number.isSafeInteger(last) || after > last) return false;
+  return entries.every(({ index }, at) => index > (entries[at - 1]?.index ?? after) && index <= last);
 }
 
 function parse(body: Uint8Array): Segment | undefined {

@@ -1,6 +1,6 @@
 /** Paginated listings. A listing is either complete or an error, because retention decides what to delete from it. */
 import type { Client, S3Request } from './client.js';
-import { elements, isDocument, textOf } from './xml.js';
+import { elements, isBalanced, isDocument, textOf } from './xml.js';
 
 export interface StoredObject {
   readonly key: string;
@@ -86,7 +86,7 @@ async function listAll<T extends { key: string }>(client: Client, listing: Listi
   while (marker !== null) {
     visited.add(JSON.stringify(marker));
     marker = await client.call({ ...request, query: { ...request.query, ...marker } }, (xml, headers) => {
-      if (!isDocument(xml, listing.root)) return undefined;
+      if (!isDocument(xml, listing.root) || !isWellFormed(xml, listing.entry)) return undefined;
       const serverNowMs = Date.parse(headers.date ?? '') || Date.now();
       let isEnough = false;
       for (const element of elements(xml, listing.entry)) {
@@ -105,4 +105,14 @@ async function listAll<T extends { key: string }>(client: Client, listing: Listi
     });
   }
   return found;
+}
+
+/** Rejects the damage that would make a page look shorter than it is, or like the last one. */
+function isWellFormed(xml: string, entry: string): boolean {
+  return (
+    isBalanced(xml, entry) &&
+    isBalanced(xml, 'IsTruncated') &&
+    elements(xml, entry).every((element) => elements(element, 'Key').length === 1) &&
+    /^(true|[Ff]alse)$/.test(textOf(xml, 'IsTruncated') ?? 'false')
+  );
 }

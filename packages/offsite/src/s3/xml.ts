@@ -27,6 +27,11 @@ export function isDocument(xml: string, root: string): boolean {
   return new RegExp(`</${root}>|<${root}(?: [^<>]{0,200})?/>`).test(xml.trimEnd().slice(-300));
 }
 
+/** Whether `name` has as many opening tags as closing tags. Otherwise `elements` would omit an element. */
+export function isBalanced(xml: string, name: string): boolean {
+  return xml.split(`<${name}>`).length === xml.split(`</${name}>`).length;
+}
+
 export function escapeXml(text: string): string {
   return text.replace(/&/g, '&amp;').replace(/</g, '&lt;').replace(/>/g, '&gt;');
 }

@@ -1,0 +1,50 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import type { Client } from './client.js';
+import { listObjects } from './listing.js';
+import { escapeXml, textOf } from './xml.js';
+
+const seeded = { seed: 1, numRuns: 1_000 };
+const fragment = fc.constantFrom(...'<Key> </Key> & &amp; &# &#x ; 0 9 999999 fffff d800 lt é'.split(' '));
+
+test('any text survives escaping, and malformed markup never expands', () => {
+  const property = fc.property(fc.string({ unit: fragment }), (text) => {
+    expect(textOf(`<Key>${escapeXml(text)}</Key>`, 'Key')).toBe(text);
+    expect(textOf(`<Key>${text}</Key>`, 'Key')!.length).toBeLessThanOrEqual(text.length);
+  });
+  fc.assert(property, seeded);
+});
+
+test('a listing with a damaged page is an error, or has as many objects as the bucket', async () => {
+  const object =
+    '<Contents><Key>key</Key><Size>1</Size><LastModified>2026-01-01T00:00:00Z</LastModified></Contents>';
+  const page = (more: string) => `<ListBucketResult>${more}${object}\n${object}</ListBucketResult>`;
+  const first = page('<IsTruncated>true</IsTruncated><NextContinuationToken>a</NextContinuationToken>');
+  const invalid = new Error('the response is invalid');
+  const list = (text: string) => {
+    const call: Client['call'] = async ({ query }, parse) => {
+      const result = parse(
+        query?.['continuation-token'] ? page('<IsTruncated>false</IsTruncated>') : text,
+        {},
+      );
+      if (result === undefined) throw invalid;
+      return result;
+    };
+    return listObjects({ call } as Client, '').then(
+      ({ length }) => length,
+      (error: unknown) => error,
+    );
+  };
+  expect(await list(first)).toBe(4);
+  const offset = fc.noBias(fc.nat(first.length));
+  const removed = fc.constantFrom(0, 1, 5, first.length);
+  const property = fc.asyncProperty(
+    offset,
+    removed,
+    fc.string({ maxLength: 3 }),
+    async (at, count, other) => {
+      expect([4, invalid]).toContain(await list(`${first.slice(0, at)}${other}${first.slice(at + count)}`));
+    },
+  );
+  await fc.assert(property, seeded);
+});
