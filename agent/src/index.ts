@@ -18,6 +18,10 @@ export const changeListing = async () => ({
   ...(await import('./backup/history/changes/plan/leased-deletes.js')),
 });
 
+/** Lazily loads the log archive, for its simulation. */
+export const archiveCore = () => import('./backup/history/core.js');
+export type * from './backup/history/core.js';
+
 /** Path of the executable in the etcd-agent package. */
 const installedProgram = '/usr/bin/etcd-agent';
 

@@ -97,10 +97,11 @@ export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
 }
 
 /** The guard is needed only if the agent has privileges that etcd lacks. */
-function guardSymlinks({ etcdUser, stateDir, runDir }: AgentConfig): void {
+function guardSymlinks(config: AgentConfig): void {
+  const { etcdUser, stateDir, runDir } = config;
   if (process.platform !== 'linux' || process.getuid?.() !== 0 || etcdUser === '') return;
   setSymlinkGuard({
-    trustedDirectories: [stateDir, runDir],
+    trustedDirectories: [stateDir, runDir, pathsOf(config).timelineDir],
     async etcdUid() {
       const account = await linuxAccounts.lookupAccount(etcdUser);
       return account.kind === 'missing' ? undefined : account.uid;

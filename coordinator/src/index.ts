@@ -13,6 +13,12 @@ export const offlineCommands = async () => ({
 /** Lazily loads the code for rolling changes. Used by the simulation tests. */
 export const rolling = () => import('./operations/rolling/core.js');
 
+/** Lazily loads the code that decides what an archive can restore. Used by the simulation of the log archive. */
+export const recoveryWindows = async () => ({
+  ...(await import('./operations/backup/history/bucket-log.js')),
+  ...(await import('./operations/backup/history/plan/windows.js')),
+});
+
 /** Lazily loads the server of `coordinator ui`, for tests of the page without a cluster. */
 export const uiServer = async () => ({
   ...(await import('./cli/ui/server.js')),

@@ -186,6 +186,25 @@ const rules: readonly ImportRule[] = [
         withoutComments(text),
       )?.[0],
   },
+  {
+    name: 'the log archive uses time, files and the bucket only through its host',
+    of: (path) =>
+      /^agent\/src\/backup\/history\/(archive\/(?!(worker|log-bucket)\.ts)|(archiver|bases|timeline)\.ts)/.test(
+        path,
+      ) && !isTest(path),
+    violation: (source) =>
+      imports(source, (from) =>
+        /^node:(?!path$)|^@etcd-agent\/offsite$|\/(worker|(open|log)-bucket)\.js$/.test(from),
+      ) ??
+      mentions(/\b(Date\.now|new Date\(\)|performance|hrtime|Math\.random|set(Timeout|Interval|Immediate))/)(
+        source,
+      ) ??
+      platformValues(source).find((name) => !['linuxFiles', 'systemClock'].includes(name)) ??
+      // These two may be the default value of a parameter, for callers outside the archive.
+      mentions(
+        /(?<!import \{[^}]*|: (Files|Clock) = )\b(linuxFiles|systemClock)\b|= (linuxFiles|systemClock);/,
+      )(source),
+  },
   onlyIn('node-forge', 'packages/pki/'),
   onlyIn('etcd3', 'packages/etcd/'),
   onlyIn('aws4fetch', 'packages/offsite/src/s3/'),
@@ -209,6 +228,15 @@ const rules: readonly ImportRule[] = [
     violation: ({ text }) => /'systemctl'/.exec(withoutComments(text))?.[0],
   },
 ];
+
+/** The names that a file imports from the platform package, other than types. */
+function platformValues({ text }: Source): string[] {
+  const names = /import \{([^}]*)\} from '@etcd-agent\/platform'/.exec(text)?.[1] ?? '';
+  return names
+    .split(',')
+    .map((name) => name.trim())
+    .filter((name) => name !== '' && !name.startsWith('type '));
+}
 
 function onlyIn(library: string, folder: string): ImportRule {
   return {
@@ -290,6 +318,11 @@ it('the import check detects deliberate violations, and allows type-only imports
     ['agent/src/plan/x.ts', `export { a } from '../execute.js';`],
     ['agent/src/plan/x.ts', `import { type A } from '../execute.js';`],
     ['agent/src/x.ts', `run('systemctl');`],
+    ['agent/src/backup/history/timeline.ts', `import { rm } from 'node:fs/promises';`],
+    ['agent/src/backup/history/bases.ts', 'await linuxFiles.remove(path);'],
+    ['agent/src/backup/history/archive/x.ts', 'const atMs = performance.now();'],
+    ['agent/src/backup/history/archive/x.ts', `import { syncDirectory } from '@etcd-agent/platform';`],
+    ['agent/src/backup/history/archive/x.ts', `import { Bucket } from '@etcd-agent/offsite';`],
     ['coordinator/src/extras/x.ts', ''],
     ['coordinator/src/x.ts', "const notes = ['next: retry'];"],
     ['coordinator/src/x.ts', 'const note = `it failed; next: retry`;'],

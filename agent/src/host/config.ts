@@ -202,6 +202,7 @@ export function pathsOf(config: AgentConfig) {
     writtenFiles: state('written-files.json'),
     /** Copies of the versions that other programs wrote. */
     rewrittenDir: state('rewritten'),
+    timelineDir: state('timeline'),
     keysDir: state('keys'),
     certificatesDir: state('certificates'),
     processState: state('process.json'),

@@ -5,7 +5,7 @@
  */
 import { type EtcdDisk, lastOf } from './etcd-disk.js';
 
-const recordType = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 };
+export const recordType = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 };
 
 /** The frames written to a segment so far, and the running checksum of their data. */
 export interface WrittenWal {
@@ -45,7 +45,7 @@ function headOf({ memberId, clusterId }: EtcdDisk): Omit<WrittenWal, 'state'> {
   return { frames: Buffer.concat(head.frames), crc: head.crc };
 }
 
-class Frames {
+export class Frames {
   readonly frames: Uint8Array[] = [];
 
   constructor(public crc: number) {}
@@ -61,9 +61,7 @@ const preallocatedBytes = 512;
 
 function record(type: number, crc: number, data: Uint8Array | undefined): Uint8Array {
   const head = message([1, BigInt(type)], [2, BigInt(crc)]);
-  return data === undefined
-    ? head
-    : Buffer.concat([head, Buffer.from([(3 << 3) | 2]), varint(BigInt(data.length)), data]);
+  return data === undefined ? head : Buffer.concat([head, message([3, data])]);
 }
 
 /** Records are padded to a multiple of eight bytes. The top byte of the length holds the padding size. */
@@ -75,9 +73,17 @@ function framed(bytes: Uint8Array): Uint8Array {
   return frame;
 }
 
-/** A protobuf message of varint fields. */
-function message(...fields: readonly (readonly [number: number, value: bigint])[]): Uint8Array {
-  return Buffer.concat(fields.flatMap(([number, value]) => [Buffer.from([number << 3]), varint(value)]));
+/** A protobuf message of varints and byte strings. */
+export function message(
+  ...fields: readonly (readonly [number: number, value: bigint | Uint8Array])[]
+): Uint8Array {
+  return Buffer.concat(
+    fields.flatMap(([number, value]) =>
+      typeof value === 'bigint'
+        ? [varint(BigInt(number << 3)), varint(value)]
+        : [varint(BigInt((number << 3) | 2)), varint(BigInt(value.length)), value],
+    ),
+  );
 }
 
 function varint(value: bigint): Uint8Array {

@@ -145,6 +145,15 @@ export function simFiles(outside: FilesEnvironment): Files {
         },
         () => append(path, line.slice(0, Math.floor(line.length / 2)), mode),
       ),
+    appendVolatile: (path, text) =>
+      change(
+        { kind: 'append', path },
+        () => {
+          refuseWhenFull('append to', path);
+          append(path, text, 0o600);
+        },
+        () => append(path, text.slice(0, Math.floor(text.length / 2)), 0o600),
+      ),
     remove: (path) => change({ kind: 'remove', path }, () => disk.unlink(path)),
     removeTree: (path) =>
       change(

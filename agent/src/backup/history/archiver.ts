@@ -29,10 +29,12 @@ const baseMsMax = 10 * 60_000;
 const repeatMs = 3_600_000;
 const backlogMax = 10_000;
 
+export type ArchiveWorker = Pick<ResidentWorker<Round, RoundResult>, 'request' | 'kill'>;
+
 interface Session {
   /** A worker is replaced if its history, directory or upload settings change. */
   readonly key: string;
-  readonly worker: ResidentWorker<Round, RoundResult>;
+  readonly worker: ArchiveWorker;
   round?: Round;
   result?: RoundResult;
 }
@@ -58,6 +60,7 @@ export class Archiver {
     private readonly healer: Pick<Healer, 'lastAssessment' | 'events'>,
     private readonly snapshots: Pick<Snapshots, 'store'>,
     private readonly timeline: Timeline,
+    private readonly startWorker: () => ArchiveWorker = () => new ResidentWorker('archive'),
   ) {}
 
   start(): void {
@@ -175,7 +178,7 @@ export class Archiver {
       await store.prepare();
     }
     if (this.bases === undefined || flush || this.nowMs - this.bases.readMs >= idleMs)
-      this.bases = { list: await listBases(store), readMs: this.nowMs };
+      this.bases = { list: await listBases(store, this.host.files), readMs: this.nowMs };
     const round: Round = {
       logDir: store.logDir,
       timelineDir: this.timeline.directory,
@@ -191,7 +194,7 @@ export class Archiver {
       upload: config && (await this.uploadRound(spec, history, config)),
     };
     if (this.loop.isClosed) return;
-    this.session ??= { key, worker: new ResidentWorker('archive') };
+    this.session ??= { key, worker: this.startWorker() };
     const result = await this.session.worker.request(round, roundMsMax);
     Object.assign(this.session, { round, result });
     if (history === this.history) await this.note(round, result);

@@ -1,7 +1,7 @@
 /** Records which snapshots the log can be replayed from. */
 import { join } from 'node:path';
 import { readBackend } from '@etcd-agent/etcd';
-import { linuxFiles } from '@etcd-agent/platform';
+import { type Files, linuxFiles } from '@etcd-agent/platform';
 import type { StoredSnapshot } from '@etcd-agent/protocol';
 import type { SnapshotStore } from '../snapshots/snapshot-store.js';
 import { type Base, listHistories, namesIn } from './archive/layout.js';
@@ -16,39 +16,55 @@ export async function addBase(
   history: string,
   snapshot: StoredSnapshot,
   appliedIndex: number,
+  files: Files = linuxFiles,
 ): Promise<number> {
   const { consistentIndex, revision } = await readBackend((offset, length) =>
-    linuxFiles.readRange(store.pathOf(snapshot), offset, length),
+    files.readRange(store.pathOf(snapshot), offset, length),
   );
   const index = Math.max(Number(consistentIndex), appliedIndex);
-  const directory = join(store.logDir, history, 'bases');
-  for (const path of [store.logDir, join(store.logDir, history), directory])
-    await linuxFiles.makeDirectory(path, { mode: 0o700 });
-  await linuxFiles.writeAtomic(join(directory, `${index}-${revision}-${snapshot.sha256}`), '', {
-    mode: 0o600,
-  });
+  await writeMarker(store, { history, index, revision: Number(revision), sha256: snapshot.sha256 }, files);
   return index;
 }
 
+export async function writeMarker(
+  store: SnapshotStore,
+  { history, index, revision, sha256 }: Pick<Base, 'history' | 'index' | 'revision' | 'sha256'>,
+  files: Files,
+): Promise<void> {
+  const directory = join(store.logDir, history, 'bases');
+  for (const path of [store.logDir, join(store.logDir, history), directory])
+    await files.makeDirectory(path, { mode: 0o700 });
+  await files.writeAtomic(join(directory, `${index}-${revision}-${sha256}`), '', { mode: 0o600 });
+}
+
 /** Lists the bases whose snapshots still exist, in log order. */
-export async function listBases(store: SnapshotStore): Promise<Base[]> {
-  return (await listMarkers(store)).flatMap(({ base }) => base ?? []).sort((a, b) => a.index - b.index);
+export async function listBases(store: SnapshotStore, files: Files = linuxFiles): Promise<Base[]> {
+  return (await listMarkers(store, files))
+    .flatMap(({ base }) => base ?? [])
+    .sort((a, b) => a.index - b.index);
 }
 
 /** Deletes the markers of pruned snapshots, and every history without a snapshot except the one being archived. */
-export async function pruneBases(store: SnapshotStore, archived: string | undefined): Promise<void> {
-  const markers = await listMarkers(store);
-  for (const { path, base } of markers) if (base === undefined) await linuxFiles.remove(path);
-  for (const history of await listHistories(store.logDir))
+export async function pruneBases(
+  store: SnapshotStore,
+  archived: string | undefined,
+  files: Files = linuxFiles,
+): Promise<void> {
+  const markers = await listMarkers(store, files);
+  for (const { path, base } of markers) if (base === undefined) await files.remove(path);
+  for (const history of await listHistories(store.logDir, files))
     if (history !== archived && !markers.some(({ base }) => base?.history === history))
-      await linuxFiles.removeTree(join(store.logDir, history));
+      await files.removeTree(join(store.logDir, history));
 }
 
-async function listMarkers(store: SnapshotStore): Promise<{ path: string; base: Base | undefined }[]> {
+async function listMarkers(
+  store: SnapshotStore,
+  files: Files,
+): Promise<{ path: string; base: Base | undefined }[]> {
   const snapshots = await store.list();
-  const perHistory = (await listHistories(store.logDir)).map(async (history) => {
+  const perHistory = (await listHistories(store.logDir, files)).map(async (history) => {
     const directory = join(store.logDir, history, 'bases');
-    return (await namesIn(directory)).map((marker) => {
+    return (await namesIn(directory, files)).map((marker) => {
       const [, index, revision, sha256] = /^(\d+)-(\d+)-(\w+)$/.exec(marker) ?? [];
       const found = snapshots.find((snapshot) => snapshot.sha256 === sha256);
       const position = { history, index: Number(index), revision: Number(revision) };

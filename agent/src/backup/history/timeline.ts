@@ -1,5 +1,4 @@
 /** Records which revision was current when. It writes nothing to etcd, and polls it only while its database changes. */
-import { appendFile, mkdir, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { encodeSamples, type MemberStatus, type RevisionSample } from '@etcd-agent/etcd';
 import { historyOf } from '@etcd-agent/protocol';
@@ -7,7 +6,7 @@ import type { Assessment } from '../../heal/assessment.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { Loop } from '../../host/loop.js';
 import { Mutex } from '../../host/mutex.js';
-import { namesIn, timelinePaths } from './archive/layout.js';
+import { ensureDirectory, namesIn, timelinePaths } from './archive/layout.js';
 
 const pollMs = 2_000;
 /** etcd commits its database this long after a write, at most. */
@@ -42,7 +41,7 @@ export class Timeline {
     private readonly host: Pick<AgentHost, 'clock' | 'files' | 'paths' | 'log'>,
     private readonly assessment: () => Assessment | undefined,
   ) {
-    this.directory = join(host.paths.stateDir, 'timeline');
+    this.directory = host.paths.timelineDir;
   }
 
   start(): void {
@@ -126,16 +125,26 @@ export class Timeline {
   /** Does not sync, because that would compete with etcd for the disk. */
   private async append(history: string, sample: RevisionSample): Promise<void> {
     const [previous, current] = timelinePaths(this.directory, history);
-    const file = await this.host.files.stat(current);
-    if (file.kind !== 'file') await this.prepareDirectory();
-    else if (file.size > fileBytesMax) await rename(current, previous);
-    await appendFile(current, encodeSamples([sample]), { mode: 0o600 });
+    const { files } = this.host;
+    const file = await files.stat(current);
+    if (file.kind !== 'file') {
+      await this.prepareDirectory();
+    } else if (file.size > fileBytesMax) {
+      await files.remove(previous);
+      await files.move(current, previous);
+    }
+    await files.appendVolatile(current, encodeSamples([sample]));
   }
 
   private async prepareDirectory(): Promise<void> {
-    await mkdir(this.directory, { recursive: true, mode: 0o700 });
-    const paths = (await namesIn(this.directory)).map((name) => join(this.directory, name));
-    const files = await Promise.all(paths.map(async (path) => ({ path, atMs: (await stat(path)).mtimeMs })));
-    for (const { path } of files.sort((a, b) => b.atMs - a.atMs).slice(filesMax)) await rm(path);
+    const { files } = this.host;
+    await ensureDirectory(this.directory, files);
+    const found: { path: string; atMs: number }[] = [];
+    for (const name of await namesIn(this.directory, files)) {
+      const path = join(this.directory, name);
+      const file = await files.stat(path);
+      if (file.kind === 'file') found.push({ path, atMs: file.changedMs ?? 0 });
+    }
+    for (const { path } of found.sort((a, b) => b.atMs - a.atMs).slice(filesMax)) await files.remove(path);
   }
 }

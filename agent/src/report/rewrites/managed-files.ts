@@ -59,7 +59,7 @@ export class ManagedFiles {
         const write = () => host.files.writeAtomic(path, data, options);
         return this.locks.get(path)?.run(() => this.writeOwn(path, Buffer.from(data), write)) ?? write();
       },
-      remove: (path) => this.changeOwn(path, () => host.files.remove(path)),
+      remove: (path, options) => this.changeOwn(path, () => host.files.remove(path, options)),
       move: (from, to) => this.changeOwn(from, () => this.changeOwn(to, () => host.files.move(from, to))),
     };
   }

@@ -42,6 +42,15 @@ export interface WriteOptions {
   readonly owner?: Owner;
 }
 
+export interface AtomicWriteOptions extends WriteOptions {
+  readonly volatile?: true;
+  /**
+   * A fixed name for the temporary file, which only one writer at a time may use. Without it, every write lists the
+   * directory to find the temporary files of killed writers.
+   */
+  readonly temporaryName?: string;
+}
+
 /** Latency of a small write followed by fdatasync, in milliseconds. */
 export interface FsyncLatency {
   readonly medianMs: number;
@@ -87,19 +96,20 @@ export interface Files {
    * after a crash. The mode and owner are set before any data is written. Syncs to disk before returning, unless
    * `volatile` is set. Use `volatile` for files that do not need to survive a reboot.
    */
-  writeAtomic(
-    path: string,
-    data: string | Uint8Array,
-    options: WriteOptions & { readonly volatile?: true },
-  ): Promise<void>;
+  writeAtomic(path: string, data: string | Uint8Array, options: AtomicWriteOptions): Promise<void>;
   /**
    * Appends a line and syncs the file. `line` must not contain a newline. If a crash left the last line incomplete, a
    * newline is written first to keep the two lines separate. If the file does not exist, it is created with `mode`
    * (default 0600).
    */
   appendDurable(path: string, line: string, options?: { readonly mode?: number }): Promise<void>;
-  /** Removes a file or symlink, but not a directory, and syncs the removal to disk. Succeeds if the path does not exist. */
-  remove(path: string): Promise<void>;
+  /** Appends text without syncing, so a power cut can lose any part of it. A new file has mode 0600. */
+  appendVolatile(path: string, text: string): Promise<void>;
+  /**
+   * Removes a file or symlink, but not a directory. Succeeds if the path does not exist. Syncs the removal to disk,
+   * unless `volatile` is set.
+   */
+  remove(path: string, options?: { readonly volatile?: true }): Promise<void>;
   /**
    * Removes a file or directory tree without following symlinks, and syncs the removal to disk. Succeeds if the path
    * does not exist. Refuses to remove `/` or a top-level path (`EINVAL`), or a path that is or contains a mount point

@@ -34,6 +34,24 @@ test('a written file has the given content and mode, regardless of the umask', a
   expect(statSync(path).mode & 0o7777).toBe(0o600);
 });
 
+test('a write with a fixed temporary name replaces a leftover without following it', async () => {
+  const directory = temporaryDirectory();
+  writeFileSync(join(directory, 'other'), 'kept');
+  symlinkSync('other', join(directory, 'part'));
+  await files.writeAtomic(join(directory, 'segment'), 'new', { mode: 0o600, temporaryName: 'part' });
+  expect(await files.list(directory)).toEqual(['other', 'segment']);
+  expect(await files.readText(join(directory, 'other'))).toBe('kept');
+  expect(await files.readText(join(directory, 'segment'))).toBe('new');
+});
+
+test('a volatile append creates a private file, and then extends it', async () => {
+  const path = join(temporaryDirectory(), 'timeline');
+  await files.appendVolatile(path, 'one');
+  await files.appendVolatile(path, 'two');
+  expect(await files.readText(path, Number.POSITIVE_INFINITY)).toBe('onetwo');
+  expect(statSync(path).mode & 0o7777).toBe(0o600);
+});
+
 test.runIf(isRoot)('new files and directories get the requested owner', async () => {
   const directory = join(temporaryDirectory(), 'etc', 'etcd');
   const owner = { uid: 12_345, gid: 54_321 };

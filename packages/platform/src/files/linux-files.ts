@@ -5,6 +5,7 @@
  */
 import { constants, lstat as lstatCallback, type Stats } from 'node:fs';
 import {
+  appendFile,
   type FileHandle,
   link,
   lstat,
@@ -18,11 +19,11 @@ import {
   symlink,
   unlink,
 } from 'node:fs/promises';
-import { basename, dirname } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { textTail } from '../log/log-tail.js';
 import { asFileError, errnoOf, FileError, missingAsUndefined } from './file-error.js';
 import { removeTree, usedBytes } from './file-tree.js';
-import type { FileStatus, Files, WriteOptions } from './files.js';
+import type { AtomicWriteOptions, FileStatus, Files, WriteOptions } from './files.js';
 import { syncDirectory } from './fsync.js';
 import { measureFsync } from './fsync-latency.js';
 import { nearestExisting } from './path-status.js';
@@ -78,7 +79,9 @@ export const linuxFiles: Files = {
   makeDirectory,
   writeAtomic,
   appendDurable,
-  remove: (path) =>
+  appendVolatile: (named, text) =>
+    changeEntry('append to', named, (path) => appendFile(path, text, { flag: appendFlags, mode: 0o600 })),
+  remove: (path, options) =>
     asFileError('remove', path, async () => {
       try {
         await withSafeEntry(path, unlink);
@@ -88,7 +91,7 @@ export const linuxFiles: Files = {
         }
         throw error;
       }
-      await syncDirectory(dirname(path));
+      if (options?.volatile !== true) await syncDirectory(dirname(path));
     }),
   removeTree: (path) => asFileError('remove', path, () => removeTree(path)),
   move,
@@ -173,11 +176,10 @@ async function makeDirectory(path: string, options: WriteOptions): Promise<{ cre
 async function writeAtomic(
   named: string,
   data: string | Uint8Array,
-  options: WriteOptions & { readonly volatile?: true },
+  options: AtomicWriteOptions,
 ): Promise<void> {
   await changeEntry('write', named, async (path) => {
-    await removeStaleTemporaries(path);
-    const temporary = temporaryPath(path);
+    const temporary = await prepareTemporary(path, options.temporaryName);
     // O_EXCL and mode 0600 prevent other users from opening the file before its owner and mode are set.
     const handle = await open(temporary, 'wx', 0o600);
     try {
@@ -195,6 +197,17 @@ async function writeAtomic(
     }
     if (options.volatile !== true) await syncDirectory(dirname(path));
   });
+}
+
+/** Removes the leftovers of interrupted writes, and returns an unused path next to `path`. */
+async function prepareTemporary(path: string, name: string | undefined): Promise<string> {
+  if (name === undefined) {
+    await removeStaleTemporaries(path);
+    return temporaryPath(path);
+  }
+  const temporary = join(dirname(path), name);
+  await unlink(temporary).catch(missingAsUndefined);
+  return temporary;
 }
 
 async function appendDurable(

@@ -5,8 +5,7 @@
  *     SNAPSHOTS/log/HISTORY/SEGMENT.log                     archived raft entries
  *     SNAPSHOTS/log/HISTORY/bases/INDEX-REVISION-SHA256     an empty file that gives a snapshot's position in the log
  */
-import { readdir, readFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import {
   decodeSamples,
   decodeSegment,
@@ -16,6 +15,7 @@ import {
   type SegmentName,
   segmentName,
 } from '@etcd-agent/etcd';
+import { type Clock, type FileError, type Files, linuxFiles, systemClock } from '@etcd-agent/platform';
 
 /** A snapshot from which the log can be replayed. */
 export interface Base {
@@ -34,22 +34,29 @@ export function segmentPath(logDir: string, history: string, name: SegmentName):
 }
 
 /** Other directories are not ours, and are never deleted. */
-export async function listHistories(logDir: string): Promise<string[]> {
-  return (await namesIn(logDir)).filter((name) => /^[0-9a-f-]{36}-[0-9a-f]{16}$/.test(name));
+export async function listHistories(logDir: string, files: Files): Promise<string[]> {
+  return (await namesIn(logDir, files)).filter((name) => /^[0-9a-f-]{36}-[0-9a-f]{16}$/.test(name));
 }
 
-export async function listSegments(logDir: string, history: string): Promise<SegmentName[]> {
-  return (await namesIn(join(logDir, history))).flatMap((name) => parseSegmentName(name, '.log') ?? []);
+export async function listSegments(
+  logDir: string,
+  history: string,
+  files: Files = linuxFiles,
+): Promise<SegmentName[]> {
+  return (await namesIn(join(logDir, history), files)).flatMap(
+    (name) => parseSegmentName(name, '.log') ?? [],
+  );
 }
 
 export async function* readSegments(
   logDir: string,
   history: string,
   names: readonly SegmentName[],
+  files: Files = linuxFiles,
 ): AsyncGenerator<Segment> {
   for (const name of names) {
     const path = segmentPath(logDir, history, name);
-    yield decodeSegment(await readFile(path), path, { ...name, history });
+    yield decodeSegment(await readWhole(path, files), path, { ...name, history });
   }
 }
 
@@ -61,20 +68,38 @@ export function timelinePaths(
 }
 
 /** Omits samples from the future, which a wrong clock has left behind. */
-export async function readTimeline(timelineDir: string, history: string): Promise<RevisionSample[]> {
+export async function readTimeline(
+  timelineDir: string,
+  history: string,
+  files: Files = linuxFiles,
+  clock: Clock = systemClock,
+): Promise<RevisionSample[]> {
   const texts = await Promise.all(
-    timelinePaths(timelineDir, history).map((path) => readFile(path, 'latin1').catch(ifMissing(''))),
+    timelinePaths(timelineDir, history).map((path) =>
+      files.readText(path, Number.POSITIVE_INFINITY).catch(ifMissing('')),
+    ),
   );
-  const nowMs = Date.now();
+  const nowMs = clock.now().getTime();
   return texts.flatMap(decodeSamples).filter(({ atMs }) => atMs <= nowMs);
 }
 
 /** Returns the sorted names in a directory, which may be missing. */
-export async function namesIn(directory: string): Promise<string[]> {
-  return (await readdir(directory).catch(ifMissing<string[]>([]))).sort();
+export function namesIn(directory: string, files: Files): Promise<readonly string[]> {
+  return files.list(directory).catch(ifMissing<string[]>([]));
 }
 
-function ifMissing<T>(value: T): (error: NodeJS.ErrnoException) => T {
+export function readWhole(path: string, files: Files): Promise<Uint8Array> {
+  return files.readRange(path, 0, Number.POSITIVE_INFINITY);
+}
+
+/** Unlike `makeDirectory`, this gives missing parents mode 0700, and syncs nothing if the directory exists. */
+export async function ensureDirectory(path: string, files: Files): Promise<void> {
+  if (await files.exists(path)) return;
+  await ensureDirectory(dirname(path), files);
+  await files.makeDirectory(path, { mode: 0o700 });
+}
+
+function ifMissing<T>(value: T): (error: FileError) => T {
   return (error) => {
     if (error.code === 'ENOENT') return value;
     throw error;

@@ -6,6 +6,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { listSegments } from './layout.js';
 import { etcdReserveBytes, planSpace, reserveBytes } from './plan/space.js';
 import { SegmentStore } from './segment-store.js';
+import { linuxArchiveHost } from './worker.js';
 
 const [abandoned, current] = ['a', 'b'].map((digit) => `${digit.repeat(36)}-${digit.repeat(16)}`) as [
   string,
@@ -37,7 +38,7 @@ const withFree = (bytes: number) => {
 beforeEach(async () => {
   dir = mkdtempSync(join(tmpdir(), 'segment-store-'));
   for (const history of [abandoned, current]) {
-    store = await SegmentStore.open(dir, history);
+    store = await SegmentStore.open(linuxArchiveHost, dir, history);
     for (const after of [0, 10, 20])
       await store.write({ history, after, last: after + 10, samples: [], entries: [] });
   }

@@ -1,5 +1,4 @@
 /** Writes and prunes this host's segments. It runs in the archive worker, which keeps their list in memory. */
-import { mkdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
   encodeSegment,
@@ -8,15 +7,15 @@ import {
   type Segment,
   type SegmentName,
 } from '@etcd-agent/etcd';
-import { linuxFiles, syncDirectory } from '@etcd-agent/platform';
 import { sizeText } from '@etcd-agent/protocol';
-import { type Base, listHistories, listSegments, segmentPath } from './layout.js';
+import type { ArchiveHost } from './archive-host.js';
+import { type Base, ensureDirectory, listHistories, listSegments, readWhole, segmentPath } from './layout.js';
 import { planSpace, reserveBytes, type SpaceNeeds } from './plan/space.js';
 
 export interface StoredSegment extends SegmentName {
   readonly history: string;
   readonly bytes: number;
-  /** On the scale of `performance.now()`. */
+  /** On the monotonic clock. */
   readonly writtenMs: number;
 }
 
@@ -31,17 +30,21 @@ export class SegmentStore {
   private prunedFor = '';
 
   private constructor(
+    private readonly host: ArchiveHost,
     private readonly logDir: string,
     private readonly history: string,
   ) {}
 
-  static async open(logDir: string, history: string): Promise<SegmentStore> {
-    const store = new SegmentStore(logDir, history);
-    await mkdir(join(logDir, history), { recursive: true, mode: 0o700 });
-    for (const each of await listHistories(logDir))
-      for (const name of await listSegments(logDir, each)) {
-        const { size, mtimeMs } = await stat(segmentPath(logDir, each, name));
-        const writtenMs = performance.now() - Math.max(0, Date.now() - mtimeMs);
+  static async open(host: ArchiveHost, logDir: string, history: string): Promise<SegmentStore> {
+    const { files, clock } = host;
+    const store = new SegmentStore(host, logDir, history);
+    await ensureDirectory(join(logDir, history), files);
+    for (const each of await listHistories(logDir, files))
+      for (const name of await listSegments(logDir, each, files)) {
+        const file = await files.stat(segmentPath(logDir, each, name));
+        if (file.kind !== 'file') continue;
+        const { size, changedMs = name.atMs } = file;
+        const writtenMs = clock.monotonicMs() - Math.max(0, clock.now().getTime() - changedMs);
         (each === history ? store.current : store.abandoned).push({
           ...name,
           history: each,
@@ -50,14 +53,14 @@ export class SegmentStore {
         });
         store.bytes += size;
       }
-    store.abandoned.sort((a, b) => a.writtenMs - b.writtenMs);
+    store.abandoned.sort((a, b) => a.atMs - b.atMs);
     store.gapIndex = mergeRanges(store.current).at(-1)?.after ?? 0;
     return store;
   }
 
   /** Returns undefined if the file is missing or damaged. That becomes a gap, so that it cannot block later uploads. */
-  async read(segment: StoredSegment): Promise<Buffer | undefined> {
-    const data = await readFile(this.pathOf(segment)).catch(() => undefined);
+  async read(segment: StoredSegment): Promise<Uint8Array | undefined> {
+    const data = await readWhole(this.pathOf(segment), this.host.files).catch(() => undefined);
     if (data !== undefined && isSegmentIntact(data)) return data;
     if (!this.current.includes(segment)) return undefined;
     this.current.splice(this.current.indexOf(segment), 1);
@@ -80,13 +83,19 @@ export class SegmentStore {
     const { history, after, last } = segment;
     const { revision, atMs } = segment.samples.at(-1) ?? this.current.at(-1) ?? { revision: 0, atMs: 0 };
     const data = encodeSegment(segment);
-    const stored = { history, after, last, revision, atMs, bytes: data.length, writtenMs: performance.now() };
-    // `writeAtomic` would list the directory, which has thousands of files.
-    const directory = join(this.logDir, history);
-    await mkdir(directory, { recursive: true, mode: 0o700 });
-    await writeFile(join(directory, 'part'), data, { mode: 0o600, flush: true });
-    await rename(join(directory, 'part'), this.pathOf(stored));
-    await syncDirectory(directory);
+    const { files, clock } = this.host;
+    const stored = {
+      history,
+      after,
+      last,
+      revision,
+      atMs,
+      bytes: data.length,
+      writtenMs: clock.monotonicMs(),
+    };
+    await ensureDirectory(join(this.logDir, history), files);
+    // The fixed name avoids listing the directory, which has thousands of files.
+    await files.writeAtomic(this.pathOf(stored), data, { mode: 0o600, temporaryName: 'part' });
     this.gapIndex = this.unbrokenAfter(after);
     this.current.push(stored);
     this.bytes += stored.bytes;
@@ -110,7 +119,7 @@ export class SegmentStore {
 
   /** Deletes the oldest segments if disk space is low. Throws if there is still too little to continue. */
   async ensureSpace(needs: SpaceNeeds): Promise<void> {
-    const freeBytes = await linuxFiles.freeBytes(this.logDir);
+    const freeBytes = await this.host.files.freeBytes(this.logDir);
     const { deleteBytes, mayWrite } = planSpace(needs, freeBytes, this.bytes);
     for (const keptBytes = this.bytes - deleteBytes; this.bytes > keptBytes; ) {
       const oldest = this.abandoned.shift() ?? this.current.shift();
@@ -126,6 +135,7 @@ export class SegmentStore {
 
   private async remove(segment: StoredSegment): Promise<void> {
     this.bytes -= segment.bytes;
-    await rm(this.pathOf(segment), { force: true });
+    // Pruning removes thousands of files. One that returns after a power cut is still valid.
+    await this.host.files.remove(this.pathOf(segment), { volatile: true });
   }
 }

@@ -12,6 +12,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import type { UploadRound } from './round.js';
 import { SegmentStore } from './segment-store.js';
 import { SegmentUploader } from './segment-uploader.js';
+import { linuxArchiveHost } from './worker.js';
 
 const history = `${'0'.repeat(36)}-${'0'.repeat(16)}`;
 const patiently = { timeout: 60_000 };
@@ -31,7 +32,7 @@ async function withBacklog() {
     server.close().closeAllConnections();
     return rm(logDir, { recursive: true });
   });
-  const previous = await SegmentStore.open(logDir, history);
+  const previous = await SegmentStore.open(linuxArchiveHost, logDir, history);
   for (const last of [10, 20, 30])
     await previous.write({ history, after: last - 10, last, samples: [], entries: [] });
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -42,7 +43,8 @@ async function withBacklog() {
     owner: 'owner',
   } as UploadConfig;
   const uploader = await SegmentUploader.open(
-    await SegmentStore.open(logDir, history),
+    linuxArchiveHost,
+    await SegmentStore.open(linuxArchiveHost, logDir, history),
     { logDir, history, bases: [] },
     endpoint,
   );

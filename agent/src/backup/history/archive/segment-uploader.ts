@@ -1,19 +1,10 @@
 /** Uploads this host's segments in the background, so that an unresponsive bucket does not delay the local archive. */
 import { join } from 'node:path';
-import { buffer } from 'node:stream/consumers';
 import { type IndexRange, segmentName } from '@etcd-agent/etcd';
-import {
-  type Bucket,
-  claimOwnership,
-  encrypt,
-  foreignOwnerProblem,
-  isOffsiteError,
-  logPrefix,
-} from '@etcd-agent/offsite';
-import { linuxFiles } from '@etcd-agent/platform';
+import { isOffsiteError } from '@etcd-agent/offsite/formats';
 import * as z from 'zod';
 import { StateFile } from '../../../host/state/state-file.js';
-import { openBucket } from '../../uploads/open-bucket.js';
+import type { ArchiveHost } from './archive-host.js';
 import { mergeUploaded } from './plan/upload-turn.js';
 import type { Round, RoundResult, UploadRound } from './round.js';
 import type { SegmentStore, StoredSegment } from './segment-store.js';
@@ -26,7 +17,6 @@ const progressSchema = z.object({
 });
 type Progress = z.infer<typeof progressSchema>;
 
-const limits = { connectMs: 5_000, idleMs: 10_000, attempts: 1 } as const;
 const retryMs = 3_000;
 /** Outdated progress only causes repeated uploads after a restart. */
 const saveMs = 60_000;
@@ -40,23 +30,26 @@ export class SegmentUploader {
   private saved = { atMs: Number.NEGATIVE_INFINITY, text: '' };
 
   private constructor(
+    private readonly host: ArchiveHost,
     private readonly store: SegmentStore,
     private readonly file: StateFile<Progress>,
     private readonly progress: Progress,
   ) {}
 
   static async open(
+    host: ArchiveHost,
     store: SegmentStore,
     { logDir, history, bases }: Pick<Round, 'logDir' | 'history' | 'bases'>,
     destination: string,
   ): Promise<SegmentUploader> {
-    const file = new StateFile(linuxFiles, join(logDir, history, 'uploads.json'), {
+    const file = new StateFile(host.files, join(logDir, history, 'uploads.json'), {
       schema: progressSchema,
       onDamage: 'absent',
     });
     const stored = await file.read();
     const floor = bases.findLast((base) => base.history === history)?.index ?? 0;
     return new SegmentUploader(
+      host,
       store,
       file,
       stored?.destination === destination ? stored : { destination, floor, ranges: [] },
@@ -69,10 +62,11 @@ export class SegmentUploader {
     // The round's delay is based on the previous report, so it says nothing about a more recent takeover.
     if (round.delayMs > 0 && this.wasActive) this.isActive = false;
     const next = this.next();
-    const uploadLagMs = next === undefined ? null : performance.now() - next.writtenMs;
+    const uploadLagMs = next === undefined ? null : this.host.clock.monotonicMs() - next.writtenMs;
     if (uploadLagMs === null) this.failure = undefined;
     const isWaiting =
-      this.isRunning || (this.failure !== undefined && performance.now() - this.failure.atMs < retryMs);
+      this.isRunning ||
+      (this.failure !== undefined && this.host.clock.monotonicMs() - this.failure.atMs < retryMs);
     if (uploadLagMs !== null && uploadLagMs >= round.delayMs && !isWaiting) {
       this.isActive = this.failure === undefined;
       void this.uploadAll(round);
@@ -102,13 +96,13 @@ export class SegmentUploader {
   private async uploadAll(round: UploadRound): Promise<void> {
     this.isRunning = true;
     try {
-      const bucket = openBucket(round.config, limits);
-      await this.claim(bucket, round);
+      const bucket = await this.host.openBucket(round.config, round.cluster);
+      if (this.claimedFor !== round.config.owner) await bucket.claim();
+      this.claimedFor = round.config.owner;
       for (let segment = this.next(); segment !== undefined; segment = this.next()) {
         const data = await this.store.read(segment);
         if (data === undefined) continue;
-        const key = `${logPrefix(bucket.destination, round.cluster)}${segment.history}/${segmentName(segment)}.age`;
-        await bucket.put(key, await buffer(encrypt([data], round.config.recipients)));
+        await bucket.put(`${segment.history}/${segmentName(segment)}.age`, data);
         this.confirm([segment]);
         // Otherwise a successor would wait for its full delay again after every failed request.
         if (this.failure !== undefined) this.isActive = true;
@@ -118,23 +112,16 @@ export class SegmentUploader {
       const text = isOffsiteError(error)
         ? `${error.message}. ${error.likelyCause}`
         : (error as Error).message;
-      this.failure = { atMs: performance.now(), text };
+      this.failure = { atMs: this.host.clock.monotonicMs(), text };
       this.isActive = false;
     }
     this.isRunning = false;
   }
 
-  private async claim(bucket: Bucket, { cluster, config: { owner } }: UploadRound): Promise<void> {
-    if (this.claimedFor === owner) return;
-    if ((await claimOwnership(bucket, cluster, owner)) === 'foreign')
-      throw new Error(foreignOwnerProblem(bucket.destination, cluster).message);
-    this.claimedFor = owner;
-  }
-
   private async save(): Promise<void> {
     const text = JSON.stringify(this.progress);
-    if (text === this.saved.text || performance.now() - this.saved.atMs < saveMs) return;
-    this.saved = { atMs: performance.now(), text };
+    if (text === this.saved.text || this.host.clock.monotonicMs() - this.saved.atMs < saveMs) return;
+    this.saved = { atMs: this.host.clock.monotonicMs(), text };
     // A full disk must not stop the uploads.
     await this.file.save(this.progress).catch(() => {});
   }

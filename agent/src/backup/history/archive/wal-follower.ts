@@ -12,6 +12,7 @@ import {
 } from '@etcd-agent/etcd';
 import { collectGarbage } from '../../../host/collect-garbage.js';
 import { walFiles } from '../../../member/data/wal-files.js';
+import type { ArchiveHost } from './archive-host.js';
 import type { Round } from './round.js';
 import type { SegmentStore } from './segment-store.js';
 
@@ -31,6 +32,7 @@ export class WalFollower {
 
   /** @param after the index after which the next segment starts */
   constructor(
+    private readonly host: ArchiveHost,
     private readonly store: SegmentStore,
     public after: number,
     private samples: RevisionSample[],
@@ -56,14 +58,14 @@ export class WalFollower {
       await this.complete(round, this.readIndex);
       throw error;
     }
-    if (!round.flush && performance.now() - this.writtenMs < segmentMs) return;
+    if (!round.flush && this.host.clock.monotonicMs() - this.writtenMs < segmentMs) return;
     // If a segment ends at a sample, its name has the revision that it reaches.
     const sampled = this.samples.findLast(({ maxIndex }) => maxIndex <= this.readIndex)?.maxIndex ?? 0;
     await this.complete(round, round.isSampling ? sampled : this.readIndex);
   }
 
   private async read(round: Round): Promise<void> {
-    const files = walFiles(round.walDir);
+    const files = walFiles(round.walDir, this.host.files);
     const owner = await ownerOf(files, round);
     // The reader's checksum chain rejects another WAL, but not before it has read a first record.
     let isNew = this.wal?.owner !== owner;
@@ -78,10 +80,10 @@ export class WalFollower {
       isNew = false;
       await this.take(round, entries);
     };
-    const untilMs = performance.now() + readMsMax;
+    const untilMs = this.host.clock.monotonicMs() + readMsMax;
     for await (const entries of reader.read()) {
       await take(entries);
-      if (performance.now() > untilMs) return;
+      if (this.host.clock.monotonicMs() > untilMs) return;
     }
     // etcd writes its commit index lazily. An applied entry of the current term is final, as are those before it.
     const { uncommitted } = reader;
@@ -129,7 +131,7 @@ export class WalFollower {
     this.bytes = this.entries.reduce((sum, { data }) => sum + data.length, 0);
     this.samples = [...samples.slice(-1), ...this.samples.filter(({ maxIndex }) => maxIndex > index)];
     this.after = last;
-    this.writtenMs = performance.now();
+    this.writtenMs = this.host.clock.monotonicMs();
   }
 }
 
