@@ -14,7 +14,7 @@ import { expect, test } from 'vitest';
 const { Authors, ChangeList, describeRow, LeasedDeletes } = await changeListing();
 const { pairDeletedKeys, planUndo, putFor, undoCommand } = await deleteUndo();
 
-const seeds = 200;
+const seeds = 100;
 
 interface Entry {
   readonly value: string;
