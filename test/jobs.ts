@@ -141,6 +141,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/integration/prometheus.test.ts': 220,
   'test/integration/readdress.test.ts': 300,
   'test/integration/recover-five.test.ts': 160,
+  'test/integration/recover-wal.test.ts': 220,
   'test/integration/recover.test.ts': 190,
   'test/integration/rehearsal.test.ts': 40,
   'test/integration/remote-snapshots.test.ts': 90,

@@ -48,6 +48,7 @@ describe("the agent's RPC methods", () => {
       'snapshot.ofDatabase': 'coordinator',
       'snapshot.verifyWith': 'coordinator',
       'snapshot.ofOperation': 'coordinator',
+      'snapshot.ofWal': 'coordinator',
       'snapshot.read': 'coordinator',
       'snapshot.readBinary': 'coordinator',
       'history.ranges': 'coordinator',

@@ -26,7 +26,7 @@ import { walTail } from '../../heal/observe/local/local-facts.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { quarantinePaths, readWal } from '../../member/data/data-dir.js';
 import { unmountedWalDisk } from '../../member/data/file-systems.js';
-import { databaseOf, readDatabase } from '../../member/data/read-database.js';
+import { databaseOf, readAttempts, readDatabase } from '../../member/data/read-database.js';
 import { usedBytesWithWal } from '../../member/data/wal-links.js';
 import { ownEndpoint } from '../../member/own-endpoint.js';
 import { viewService } from '../../member/service/view-service.js';
@@ -171,7 +171,8 @@ async function reportDatabase(
     const status = await host.files.stat(path);
     if (status.kind !== 'file')
       return { kind: 'notRead', why: `${path} is not a regular file (${status.kind})` };
-    const backend = await readDatabase(host, dataDir);
+    // A failed read would exclude a member that is applying its WAL from the recovery.
+    const backend = await readDatabase(host, dataDir, readAttempts.once);
     const { revision, consistentIndex } = backend;
     const known = BigInt(consistentIndex) > BigInt(commit) ? consistentIndex : commit;
     const members = await membersOnDisk(host, dataDir, known, backend);

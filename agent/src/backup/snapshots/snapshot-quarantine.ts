@@ -1,5 +1,5 @@
 /**
- * Creates a snapshot from a member's quarantined data, in order to recover a cluster that has lost quorum.
+ * Creates a snapshot from a member's current or quarantined data, in order to recover a cluster that has lost quorum.
  *
  * The database may lag behind the WAL, so a temporary single-member etcd replays the WAL on a copy of the data. Without
  * peers, there is no way to tell which entries were committed, so all of them are applied. No acknowledged write is
@@ -8,12 +8,14 @@
 import { constants } from 'node:fs';
 import { cp, open } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { isWalSegment, WalTailReader } from '@etcd-agent/etcd';
+import { BoltError, isWalSegment, lastTransaction, WalTailReader } from '@etcd-agent/etcd';
 import { type Files, withSafeTarget } from '@etcd-agent/platform';
 import { Fault, type StoredSnapshot, sizeText } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { launcherOf } from '../../host/launcher.js';
 import { etcdFacts } from '../../member/binary/etcd-program.js';
+import { effectiveSpec } from '../../member/config/effective-spec.js';
+import { databaseOf } from '../../member/data/read-database.js';
 import { walParentName } from '../../member/data/wal-links.js';
 import type { SnapshotStore } from './snapshot-store.js';
 import { startServingEtcd } from './start-serving-etcd.js';
@@ -29,10 +31,27 @@ const spareBytes = 128 * 1024 ** 2;
  * Creates a snapshot from the quarantined data directory at `aside`. On failure, removes any temporary files and throws
  * a Fault.
  */
-export async function snapshotQuarantine(
+export function snapshotQuarantine(
   host: AgentHost,
   store: SnapshotStore,
   aside: string,
+): Promise<StoredSnapshot> {
+  return replayCopy(host, store, aside, copyMember);
+}
+
+/** Like `snapshotQuarantine`, for the current data directory. Throws a `busy` Fault if etcd modifies the database. */
+export async function snapshotMember(host: AgentHost, store: SnapshotStore): Promise<StoredSnapshot> {
+  const spec = await effectiveSpec(host);
+  if (spec === undefined)
+    throw new Fault('refused', 'this node has not been configured yet', 'coordinator bootstrap');
+  return replayCopy(host, store, spec.etcd.dataDir, (from, to) => copyIdleMember(host.files, from, to));
+}
+
+async function replayCopy(
+  host: AgentHost,
+  store: SnapshotStore,
+  source: string,
+  copy: (from: string, to: string) => Promise<void>,
 ): Promise<StoredSnapshot> {
   const { files, clock } = host;
   const program = await etcdFacts(host);
@@ -40,12 +59,12 @@ export async function snapshotQuarantine(
   await store.prepare();
   const directory = store.testRestoreDir;
   await removeTestRestores(host, directory);
-  await assertFreeSpace(files, join(aside, 'member'), store.directory);
+  await assertFreeSpace(files, join(source, 'member'), store.directory);
   const part = join(store.uploadDir, 'aside.part');
   try {
     await files.makeDirectory(directory, { mode: 0o700 });
     const dataDir = temporaryDataDir(directory);
-    await copyMember(aside, dataDir);
+    await copy(source, dataDir);
     await commitAll(files, join(dataDir, 'member', 'wal'));
     const credentials = await createCredentials(files, clock, directory);
     const place = {
@@ -89,6 +108,25 @@ export function copyMember(from: string, to: string): Promise<void> {
   return cp(join(from, 'member'), join(to, 'member'), { recursive: true, dereference: true, mode, filter });
 }
 
+/** Copies a data directory that etcd may have open. The copy is consistent if etcd committed nothing in the meantime. */
+async function copyIdleMember(files: Pick<Files, 'readRange'>, from: string, to: string): Promise<void> {
+  const database = databaseOf(from);
+  const readAt = (offset: number, length: number) => files.readRange(database, offset, length);
+  try {
+    const before = await lastTransaction(readAt);
+    await copyMember(from, to);
+    if (before === (await lastTransaction(readAt))) return;
+  } catch (error) {
+    if (!(error instanceof BoltError)) throw error;
+    throw new Fault('failed', `${database} is damaged: ${error.message}`);
+  }
+  throw new Fault(
+    'busy',
+    `cannot copy ${database}: etcd is still writing to it`,
+    'Wait, then run the same command again.',
+  );
+}
+
 /** Marks all WAL entries as committed. This modifies the WAL, so `walDir` must be a copy, never the original. */
 async function commitAll(files: Files, walDir: string): Promise<void> {
   const segments = (await files.list(walDir)).filter(isWalSegment).slice(-2);
@@ -102,8 +140,7 @@ async function commitAll(files: Files, walDir: string): Promise<void> {
     }
   }
   const commit = reader.commitOfAll();
-  if (commit === undefined)
-    throw new Fault('refused', 'cannot read the entire WAL in the quarantined data directory');
+  if (commit === undefined) throw new Fault('refused', "cannot read the member's entire WAL");
   const newest = await open(join(walDir, segments.at(-1)!), 'r+');
   try {
     await newest.truncate(commit.offset);

@@ -1,6 +1,7 @@
 /** RPC handlers for the snapshots stored on this host, and for their upload to S3-compatible storage. */
 import { type AgentMethods, Fault, type Handlers } from '@etcd-agent/protocol';
 import { refuseDuringOperation } from '../../backup/restore/operation-spec.js';
+import { snapshotMember } from '../../backup/snapshots/snapshot-quarantine.js';
 import { runJob } from '../../backup/uploads/job.js';
 import { resolveEtcdChoice } from '../../member/install/use-etcd.js';
 import { type CallContext, onDisconnect } from '../call-context.js';
@@ -20,6 +21,8 @@ export const snapshotHandlers: Handlers<SnapshotMethods, CallContext> = {
     snapshots.verify(sha256, true, (await resolveEtcdChoice(host, program)).path),
   'snapshot.ofDatabase': (_params, { snapshots }) => snapshots.copyDatabase(),
   'snapshot.ofOperation': ({ operation }, { snapshots }) => snapshots.snapshotQuarantine(operation),
+  'snapshot.ofWal': (_params, { host, snapshots }) =>
+    snapshots.withTestDirectory('replaying the WAL', (store) => snapshotMember(host, store)),
   async 'snapshot.read'({ sha256, offset }, { snapshots }) {
     const { bytes, attachment } = await snapshots.read(sha256, offset);
     return { bytes, piece: { sha256, offset, data: Buffer.from(attachment).toString('base64') } };

@@ -84,6 +84,11 @@ export const snapshotMethods = defineMethods({
     params: z.strictObject({ operation: z.uuid() }),
     result: storedSnapshotSchema,
   },
+  /**
+   * Like `snapshot.ofOperation`, but for the current data directory of a member that has no quorum. Fails with `busy`
+   * while etcd is still writing to its database. Requires agent level 11.
+   */
+  'snapshot.ofWal': { roles: ['coordinator'], params: z.strictObject({}), result: storedSnapshotSchema },
   /** Reads a chunk of a stored snapshot, starting at `offset`. Returns an empty chunk at the end of the file. */
   'snapshot.read': {
     roles: ['coordinator'],

@@ -80,7 +80,7 @@ export function savedSurvivorNotes(
     `saved a snapshot of ${skipped.length === 0 ? 'each surviving member' : nodes.join(', ')} for use with ${coordinator()} restore FILE: ${saved.map(({ file }) => file).join(', ')}`,
     ...skipped.map(
       (node) =>
-        `warning: no snapshot of ${node} was saved, because its etcd did not start; its only copy is next to its data directory`,
+        `warning: no snapshot of ${node} was saved, because its raft log could not be applied; its only copy is next to its data directory`,
     ),
   ];
 }

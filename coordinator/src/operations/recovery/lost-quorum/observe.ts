@@ -1,6 +1,5 @@
 /** Collects the inputs for planning a recovery: each agent's disk report, and whether any member still serves reads. */
-import type { DiskReport } from '@etcd-agent/protocol';
-import { askAgents } from '../../../cluster/agents/ask-agents.js';
+import { agentLevel, askAgents } from '../../../cluster/agents/ask-agents.js';
 import { withPeerErrors } from '../../../cluster/agents/peer-tls.js';
 import type { Reached } from '../../../cluster/link/connect.js';
 import { SlowAgent } from '../../../cluster/link/dial-error.js';
@@ -24,14 +23,17 @@ export async function observeForRecovery(
   reached: Reached,
 ): Promise<Omit<RecoveryInputs, 'givenUp' | 'from'>> {
   const [{ answered, silent }, { endpoints }] = await Promise.all([
-    askAgents(reached, (link): Promise<DiskReport> => link.call('disk.report', {})),
+    askAgents(reached, async (link) => ({
+      report: await link.call('disk.report', {}),
+      agentLevel: await agentLevel(link),
+    })),
     viewCluster(nodeAddresses, await readAdminCredentials(cluster.state), answerMsMax).then((view) =>
       withPeerErrors(view, reached),
     ),
   ]);
   const nodes = nodeAddresses.map(({ name }): ObservedNode => {
-    const report = answered.find(({ nodeAddress }) => nodeAddress.name === name)?.value;
-    if (report !== undefined) return { name, kind: 'reported', report };
+    const response = answered.find(({ nodeAddress }) => nodeAddress.name === name)?.value;
+    if (response !== undefined) return { name, kind: 'reported', ...response };
     const failure = silent.find(({ nodeAddress }) => nodeAddress.name === name)?.failure;
     const etcdAnswers = endpoints.some(
       (each) => each.name === name && (each.status ?? each.tlsError) !== undefined,

@@ -3,9 +3,6 @@
  * The plan is revalidated before the snapshots are saved and again before any data is moved.
  */
 import type { EtcdVersion } from '@etcd-agent/etcd';
-import { coordinator } from '../../../base/advice/coordinator.js';
-import { restoreCopyOf } from '../../../base/advice/refusals.js';
-import { Failure } from '../../../base/failure.js';
 import type { Progress } from '../../../base/progress.js';
 import type { Reached } from '../../../cluster/link/connect.js';
 import { wantedNodes } from '../../../cluster/record/finished-record.js';
@@ -26,7 +23,7 @@ import { observeForRecovery } from './observe.js';
 import type { RecoveryInputs } from './plan/inputs.js';
 import type { Recovery } from './plan/plan-recover.js';
 import { requireUnchanged } from './plan/refuse-recovery.js';
-import { saveSurvivor, startSurvivors } from './save-survivors.js';
+import { saveSurvivor, UnappliedLog } from './save-survivors.js';
 
 export interface RecoveryContext {
   readonly cluster: Cluster;
@@ -56,8 +53,7 @@ export async function observeDisks({
 }
 
 /**
- * Saves a snapshot of each surviving member that is running or can be started. In the result, `file` is the snapshot to
- * restore.
+ * Saves a snapshot of each surviving member whose log can be applied. In the result, `file` is the snapshot to restore.
  */
 export async function saveSurvivors(
   work: RecoveryContext,
@@ -65,32 +61,33 @@ export async function saveSurvivors(
   audited: Steps,
 ): Promise<{ readonly saved: readonly SavedSnapshot[]; readonly file: RestorableFile }> {
   const { cluster, progress, record, reached } = work;
-  const stopped = plan.candidates.filter(({ survivor }) => survivor.etcd === 'stopped');
-  if (stopped.length > 0) {
-    const nodes = stopped.map(({ survivor }) => survivor.node);
-    await audited.step(`start etcd on ${nodes.join(', ')}`, () =>
-      progress.phase(`Start etcd on ${nodes.join(', ')}`, (report) =>
-        startSurvivors(record.bootstrapId, nodes, reached, report),
-      ),
-    );
-  }
   const now = requireUnchanged(plan, await observeDisks(work));
   await cluster.state.makeDirectory('survivors');
   await cluster.state.makeDirectory('survivors', audited.id);
+  const directory = cluster.state.file('survivors', audited.id);
   const saved: SavedSnapshot[] = [];
   let chosen: SavedSnapshot | undefined;
   for (const { survivor } of now.candidates) {
     const { node } = survivor;
     const isChosen = node === plan.chosen.survivor.node;
-    if (survivor.etcd === 'stopped') {
-      if (isChosen) throw notStarted(node, survivor.report.dataDir ?? '');
-      continue;
+    const link = reached.links.find(({ nodeAddress }) => nodeAddress.name === node)!;
+    let each: SavedSnapshot;
+    try {
+      each = await audited.step(`save ${node}`, () =>
+        progress.phase(`Save a snapshot of ${node}`, (report) =>
+          saveSurvivor(survivor, {
+            state: cluster.state,
+            bootstrapId: record.bootstrapId,
+            link,
+            directory,
+            report,
+          }),
+        ),
+      );
+    } catch (error) {
+      if (error instanceof UnappliedLog && !isChosen) continue;
+      throw error;
     }
-    const each = await audited.step(`save ${node}`, () =>
-      progress.phase(`Save a snapshot of ${node}`, () =>
-        saveSurvivor(cluster, survivor, cluster.state.file('survivors', audited.id), reached),
-      ),
-    );
     saved.push(each);
     await tryUpdateSnapshotIndex(cluster.state, 'coordinator recover', (notes) => [
       ...notes,
@@ -144,18 +141,4 @@ export function planRecoveryRestore({ givenUp }: Recovery, facts: RestoreFacts) 
     'cannot start the recovery',
   );
   return { ...plan, revisions: facts.revisions };
-}
-
-function notStarted(node: string, dataDir: string): Failure {
-  return new Failure({
-    exit: 'refused',
-    what: `etcd failed to start on ${node}, so a complete snapshot cannot be saved; no data was moved`,
-    cause:
-      "the surviving member's database is missing the latest WAL entries, which only its own etcd can apply",
-    next: [
-      `${coordinator()} explain ${node}`,
-      `to recover from another node: ${coordinator()} recover --from NODE`,
-      `or, as a last resort, restore its database without the latest WAL entries: ${restoreCopyOf(dataDir, node)}`,
-    ].join('\n'),
-  });
 }

@@ -1,109 +1,122 @@
 /**
- * Backs up each surviving member to the coordinator host before any data is moved. Stopped members are started first so
- * that they apply their remaining log entries. This is safe because a member that starts without quorum does not serve
- * clients. Such a member does not serve the snapshot API either, so its agent copies the database file instead.
+ * Backs up a surviving member to the coordinator host before any data is moved. A snapshot is saved only if it is known
+ * to contain every log entry that the plan keeps. An unchanged database proves nothing, because etcd may be loading it.
  */
 import { join } from 'node:path';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
+import { timeText } from '@etcd-agent/protocol';
+import { coordinator, sameCommand } from '../../../base/advice/coordinator.js';
+import { restoreCopyOf } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import type { PhaseReport } from '../../../base/progress.js';
-import type { Reached } from '../../../cluster/link/connect.js';
 import { nodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { fetchSnapshot } from '../../../cluster/link/fetch-file.js';
-import type { Cluster } from '../../../cluster/record/open-cluster.js';
+import { waitingWhileBusy } from '../../../cluster/link/wait-while-busy.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
+import type { StateDir } from '../../../store/state/state-dir.js';
 import { type SavedSnapshot, saveSnapshot } from '../../backup/snapshots/save-snapshot.js';
 import { backendOf } from '../../backup/snapshots/snapshot-file.js';
-import type { Survivor } from './plan/survivors.js';
+import { appliedIndexIn, catchUpOf, compareNumbers, type Survivor } from './plan/survivors.js';
 
-/**
- * How long to wait for etcd to start. A large database may need longer, but the timeout is kept short so that a crashed
- * member does not stall the recovery.
- */
-const startMsMax = 30_000;
-const againMs = 250;
-/**
- * The database is considered fully loaded once it has remained unchanged for this many consecutive polls. Each poll
- * takes at least 2 s (20 etcd commit intervals).
- */
-const sameMin = 2;
-/** Timeout for copying the database, long enough for 8 GiB on a slow disk. */
-const copyMsMax = 10 * 60_000;
+/** How long to wait for etcd to apply another entry. etcd keeps loading afterward, so a second run can succeed. */
+const stallMsMax = 60_000;
+const pollMs = 500;
+/** Timeout for creating the snapshot, long enough to copy 8 GiB on a slow disk and replay the raft log. */
+const snapshotMsMax = 30 * 60_000;
 
-/** Starts etcd on the given nodes and waits until each member has loaded its data or the timeout expires. */
-export async function startSurvivors(
-  bootstrapId: string,
-  nodes: readonly string[],
-  { links }: Reached,
-  report: PhaseReport,
+interface SaveContext {
+  readonly state: StateDir;
+  readonly bootstrapId: string;
+  readonly link: NodeLink;
+  readonly directory: string;
+  readonly report: PhaseReport;
+}
+
+/** Saves a snapshot of one surviving member to `directory`. Throws UnappliedLog or another Failure. */
+export async function saveSurvivor(survivor: Survivor, context: SaveContext): Promise<SavedSnapshot> {
+  const catchUp = catchUpOf(survivor);
+  try {
+    if (catchUp === 'replay') {
+      context.report.note(`replaying the raft log up to index ${survivor.keptIndex}`);
+      return await saveThroughAgent('snapshot.ofWal', context);
+    }
+    if (catchUp === 'ownEtcd') await waitUntilApplied(survivor, context);
+    return await saveDatabase(survivor, context);
+  } catch (error) {
+    const failure = error instanceof Failure ? error : nodeFailure(context.link.nodeAddress, error);
+    throw catchUp === 'none' ? failure : new UnappliedLog(survivor, failure);
+  }
+}
+
+/** The member's database lacks log entries, and they could not be applied. */
+export class UnappliedLog extends Failure {
+  constructor({ node, keptIndex, replayBlocker, report }: Survivor, reason: Failure) {
+    super(
+      {
+        exit: 'refused',
+        what: `cannot save a snapshot of ${node} that includes its raft log up to index ${keptIndex}; no data was moved`,
+        cause: reason.parts.what,
+        next: [
+          replayBlocker === 'olderAgent'
+            ? `upgrade the etcd-agent package on ${node}, so that the agent can replay the log, then: ${sameCommand()}`
+            : (reason.parts.next ?? `${coordinator()} explain ${node}`),
+          `to recover from another node: ${coordinator()} recover --from NODE`,
+          `or, as a last resort, restore its database without the latest WAL entries: ${restoreCopyOf(report.dataDir ?? '', node)}`,
+        ].join('\n'),
+      },
+      { cause: reason },
+    );
+  }
+}
+
+/** Starting a stopped member is safe, because etcd does not serve clients if it starts without quorum. */
+async function waitUntilApplied(
+  survivor: Survivor,
+  { bootstrapId, link, report }: SaveContext,
 ): Promise<void> {
-  await Promise.all(
-    links
-      .filter(({ nodeAddress }) => nodes.includes(nodeAddress.name))
-      .map(async (link) => {
-        const { name } = link.nodeAddress;
-        try {
-          await link.call('etcd.start', { bootstrapId });
-        } catch (error) {
-          report.note(`${name}: ${nodeFailure(link.nodeAddress, error).parts.what}`);
-          return;
-        }
-        if (!(await settlesInTime(link))) report.note(`${name}: etcd started but is still loading its data`);
-      }),
-  );
+  if (survivor.etcd === 'stopped') await link.call('etcd.start', { bootstrapId });
+  let applied = appliedIndexIn(survivor.report);
+  while (compareNumbers(applied, survivor.keptIndex) < 0) {
+    report.note(`waiting for etcd to apply its raft log: at index ${applied} of ${survivor.keptIndex}`);
+    const hasAdvanced = (index: string): boolean => compareNumbers(index, applied) > 0;
+    const latest = await observeUntil(
+      async () => appliedIndexIn(await link.call('disk.report', {})),
+      hasAdvanced,
+      { clock: systemClock, everyMs: pollMs, untilMs: systemClock.monotonicMs() + stallMsMax },
+    );
+    if (!hasAdvanced(latest))
+      throw new Failure({
+        exit: 'refused',
+        what: `the database has been at index ${applied} for ${timeText(stallMsMax)}; etcd is still loading, has failed, or does not record the remaining entries`,
+      });
+    applied = latest;
+  }
 }
 
-/**
- * Waits until etcd responds. etcd may never respond without quorum, so the wait also ends once the database stops
- * changing, which indicates that the raft log has been applied.
- */
-async function settlesInTime(link: NodeLink): Promise<boolean> {
-  let same = 0;
-  let before = '';
-  return observeUntil(
-    async () => {
-      const { etcd, data } = await link.call('disk.report', {});
-      const now = data.kind === 'wal' && etcd.kind === 'silent' ? JSON.stringify(data.database) : '';
-      same = now !== '' && now === before ? same + 1 : 0;
-      before = now;
-      return etcd.kind === 'answers' || same >= sameMin;
-    },
-    (isSettled) => isSettled,
-    { clock: systemClock, everyMs: againMs, untilMs: systemClock.monotonicMs() + startMsMax },
-  );
-}
-
-/** Saves a snapshot of one surviving member to `directory`, or throws Failure. */
-export async function saveSurvivor(
-  { state, nodeAddresses }: Cluster,
-  { node, etcd }: Survivor,
-  directory: string,
-  { links }: Reached,
-): Promise<SavedSnapshot> {
-  const credentials = await readAdminCredentials(state);
+async function saveDatabase({ node, etcd }: Survivor, context: SaveContext): Promise<SavedSnapshot> {
+  const credentials = await readAdminCredentials(context.state);
   // A login requires quorum, so the snapshot API is unavailable to a coordinator that needs a password.
   if (etcd !== 'runs' || credentials.login !== undefined)
-    return saveDatabase(links.find(({ nodeAddress }) => nodeAddress.name === node)!, directory);
+    return saveThroughAgent('snapshot.ofDatabase', context);
   return saveSnapshot({
-    endpoint: nodeAddresses.find(({ name }) => name === node)!.clientURL,
+    endpoint: context.link.nodeAddress.clientURL,
     node,
     credentials,
-    directory,
+    directory: context.directory,
     nameOf: (revision) => `${node}-rev${revision}.snapshot.db`,
     onProgress: () => {},
   });
 }
 
-async function saveDatabase(link: NodeLink, directory: string): Promise<SavedSnapshot> {
+async function saveThroughAgent(
+  method: 'snapshot.ofDatabase' | 'snapshot.ofWal',
+  { link, directory }: SaveContext,
+): Promise<SavedSnapshot> {
   const node = link.nodeAddress.name;
-  try {
-    const { sha256, bytes, at } = await link.call('snapshot.ofDatabase', {}, copyMsMax);
-    const file = join(directory, `${node}-database.snapshot.db`);
-    await fetchSnapshot(link, sha256, file);
-    const { revision } = await backendOf(file);
-    return { file, node, revision, keys: null, bytes, sha256, at };
-  } catch (error) {
-    throw error instanceof Failure ? error : nodeFailure(link.nodeAddress, error);
-  }
+  const { sha256, bytes, at } = await waitingWhileBusy(link).call(method, {}, snapshotMsMax);
+  const file = join(directory, `${node}-database.snapshot.db`);
+  await fetchSnapshot(link, sha256, file);
+  const { revision } = await backendOf(file);
+  return { file, node, revision, keys: null, bytes, sha256, at };
 }

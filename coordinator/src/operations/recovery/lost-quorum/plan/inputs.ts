@@ -3,7 +3,7 @@ import type { DiskReport } from '@etcd-agent/protocol';
 import type { Contact } from '../../../../cluster/members/plan/tls-failure.js';
 
 export type ObservedNode = { readonly name: string } & (
-  | { readonly kind: 'reported'; readonly report: DiskReport }
+  | { readonly kind: 'reported'; readonly report: DiskReport; readonly agentLevel: number }
   /** The agent is unreachable. `etcdAnswers` is true if etcd on that node still responds. */
   | {
       readonly kind: 'silent';

@@ -5,7 +5,7 @@
  * The exact loss is unknown, because the lost members may have committed entries that never reached a survivor. There
  * are two bounds:
  * - A survivor has every write that was acknowledged before it last served a linearizable read.
- * - A survivor is missing at least the entries between its commit index and the highest index seen on any member.
+ * - A survivor is missing at least the entries between its last kept index and the highest index seen on any member.
  */
 import type { ObservedNode } from './inputs.js';
 import { compareNumbers, type Survivor } from './survivors.js';
@@ -23,7 +23,7 @@ export interface Losses {
   readonly missing:
     | { readonly entries: string; readonly memberId: string; readonly index: string; readonly by: string }
     | undefined;
-  /** The number of log entries past the survivor's commit index, as a decimal string. Recovery discards them. */
+  /** The number of log entries past the survivor's commit index that recovery discards, as a decimal string. */
   readonly unconfirmed: string;
 }
 
@@ -31,11 +31,11 @@ export function lossesOf(survivor: Survivor, nodes: readonly ObservedNode[]): Lo
   return {
     kept: keptOf(survivor),
     missing: missingFrom(survivor, nodes),
-    unconfirmed: String(positive(BigInt(survivor.lastIndex) - BigInt(survivor.committed))),
+    unconfirmed: String(positive(BigInt(survivor.lastIndex) - BigInt(survivor.keptIndex))),
   };
 }
 
-function keptOf({ node, memberId, committed, report: { served } }: Survivor): Losses['kept'] {
+function keptOf({ node, memberId, keptIndex, report: { served } }: Survivor): Losses['kept'] {
   if (served === null)
     return {
       notKnown: `the agent on ${node} has never recorded a successful read from the local etcd member`,
@@ -44,23 +44,23 @@ function keptOf({ node, memberId, committed, report: { served } }: Survivor): Lo
     return {
       notKnown: `the last read recorded by the agent on ${node} was served by its previous member ${served.memberId}`,
     };
-  // The commit index on disk is lower than the raft index that the member had reached when it last served a read.
+  // The last kept index is lower than the raft index that the member had reached when it last served a read.
   // Either the disk was rolled back, or etcd stopped before persisting its commit index.
-  if (compareNumbers(committed, served.index) < 0)
+  if (compareNumbers(keptIndex, served.index) < 0)
     return {
-      notKnown: `the member had reached raft index ${served.index} at ${served.at}, but its commit index is now only ${committed}`,
+      notKnown: `the member had reached raft index ${served.index} at ${served.at}, but can be recovered only up to ${keptIndex}`,
     };
   return { before: served.at };
 }
 
-function missingFrom({ committed, members }: Survivor, nodes: readonly ObservedNode[]): Losses['missing'] {
+function missingFrom({ keptIndex, members }: Survivor, nodes: readonly ObservedNode[]): Losses['missing'] {
   let most: Losses['missing'];
   for (const seen of nodes) {
     if (seen.kind !== 'reported') continue;
     for (const { memberId, index } of seen.report.remembered) {
       // Skip members that belong to another cluster or have been removed.
       if (!members.some(({ id }) => id === memberId)) continue;
-      const entries = BigInt(index) - BigInt(committed);
+      const entries = BigInt(index) - BigInt(keptIndex);
       if (entries <= 0n || (most !== undefined && BigInt(most.entries) >= entries)) continue;
       most = { entries: String(entries), memberId, index, by: seen.name };
     }
@@ -74,13 +74,13 @@ function positive(value: bigint): bigint {
 
 /** Describes the data that may be lost if the cluster is recovered from this surviving member. */
 export function lossSentences({
-  survivor: { node, committed },
+  survivor,
   losses,
 }: {
   readonly survivor: Survivor;
   readonly losses: Losses;
 }): string[] {
-  return [keptSentence(node, losses), ...furtherSentences(node, committed, losses)];
+  return [keptSentence(survivor.node, losses), ...furtherSentences(survivor, losses)];
 }
 
 function keptSentence(node: string, { kept }: Losses): string {
@@ -89,15 +89,24 @@ function keptSentence(node: string, { kept }: Losses): string {
     : `The recovery point is unknown: ${kept.notKnown}. Any acknowledged write may be lost.`;
 }
 
-function furtherSentences(node: string, committed: string, { missing, unconfirmed }: Losses): string[] {
+function furtherSentences(
+  { node, committed, keptIndex, replayBlocker }: Survivor,
+  { missing, unconfirmed }: Losses,
+): string[] {
   const sentences: string[] = [];
   if (missing !== undefined)
     sentences.push(
-      `At least ${entries(missing.entries)} in the raft log will be lost: the agent on ${missing.by} saw member ${missing.memberId} at index ${missing.index}, but ${node} has only committed up to ${committed}.`,
+      `At least ${entries(missing.entries)} in the raft log will be lost: the agent on ${missing.by} saw member ${missing.memberId} at index ${missing.index}, but ${node} can be recovered only up to ${keptIndex}.`,
     );
   if (unconfirmed !== '0')
     sentences.push(
       `${entries(unconfirmed)} at the end of the raft log on ${node} ${unconfirmed === '1' ? 'was' : 'were'} never marked as committed and will be discarded. This may include acknowledged writes.`,
+    );
+  if (unconfirmed !== '0' && replayBlocker === 'olderAgent')
+    sentences.push(`To keep the whole log, first upgrade the etcd-agent package on ${node}.`);
+  if (keptIndex !== committed)
+    sentences.push(
+      `The whole raft log on ${node} is kept, including ${entries(String(BigInt(keptIndex) - BigInt(committed)))} not marked as committed. Writes that timed out may therefore take effect.`,
     );
   return sentences;
 }

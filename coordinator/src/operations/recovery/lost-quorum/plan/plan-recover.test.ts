@@ -134,10 +134,27 @@ describe('a disk that was rolled back', () => {
 });
 
 describe('the surviving member that is recommended as the recovery source', () => {
-  it('has the highest commit index, even if another log is longer', () => {
+  it.each<[string, Disk, Disk, string]>([
+    ['the longest log', { committed: 95 }, { committed: 90, more: 20 }, 'index 110 in term 2'],
+    [
+      "a later term than a deposed leader's longer log",
+      { more: 30 },
+      { more: 1, term: 3 },
+      'index 101 in term 3',
+    ],
+    ['every committed entry', { committed: 90, more: 1, term: 3 }, {}, 'highest commit index'],
+    ['an agent that can replay its log', { more: 5, hasOlderAgent: true }, { more: 4 }, 'up to index 104'],
+  ])('has %s', (_title, worse, better, reason) => {
+    const wiped = [2, 3, 4].map((at) => node(at, 5, 'wiped'));
+    const plan = recovery(situation([node(0, 5, worse), node(1, 5, better), ...wiped]));
+    expect(plan.recommended.survivor.node).toBe('etcd1');
+    expect(plan.reason).toContain(reason);
+  });
+
+  it('has the highest commit index if a longer log cannot be replayed', () => {
     const plan = recovery(
       situation([
-        node(0, 5, { committed: 90, more: 20 }),
+        node(0, 5, { committed: 90, more: 20, hasOlderAgent: true }),
         node(1, 5, { committed: 95 }),
         node(2, 5, 'wiped'),
         node(3, 5, 'wiped'),
@@ -210,9 +227,19 @@ describe('the potential data loss', () => {
     expect(lossesOf({ servedIndex: 101 }).kept).toHaveProperty('notKnown');
   });
 
-  it("includes entries seen on other members and the survivor's uncommitted log tail", () => {
+  it('excludes the entries after the stored commit index', () => {
+    expect(lossesOf({ more: 3, servedIndex: 103, remembers: { 1: 103 } })).toEqual({
+      kept: { before: instant },
+      missing: undefined,
+      unconfirmed: '0',
+    });
+  });
+
+  it("includes entries seen on other members and, with an older agent, the survivor's uncommitted log tail", () => {
     const other = node(1, 3, { committed: 0, etcd: 'stopped', remembers: { 1: 130, 2: 125, 7: 900 } });
-    const losses = recovery(situation([node(0, 3, { more: 3 }), noData(other), wiped[1]!])).chosen.losses;
+    const losses = recovery(
+      situation([node(0, 3, { more: 3, hasOlderAgent: true }), noData(other), wiped[1]!]),
+    ).chosen.losses;
     expect(losses.missing).toEqual({ entries: '30', memberId: memberIdOf(1), index: '130', by: 'etcd1' });
     expect(losses.unconfirmed).toBe('3');
   });
@@ -223,6 +250,7 @@ describe('for any combination of disks', () => {
     etcd: fc.constantFrom('runs' as const, 'stopped' as const),
     committed: fc.integer({ min: 20, max: 60 }),
     more: fc.integer({ min: 0, max: 4 }),
+    hasOlderAgent: fc.boolean(),
     term: fc.integer({ min: 1, max: 3 }),
     remembers: fc.dictionary(fc.constantFrom('0', '1', '2', '3', '4'), fc.integer({ min: 0, max: 70 })),
     servedIndex: fc.integer({ min: 10, max: 70 }),
@@ -232,7 +260,7 @@ describe('for any combination of disks', () => {
     maxLength: 5,
   });
 
-  it('recovery picks the highest commit index, never runs if a majority is intact, and never overstates which writes are kept', () => {
+  it('recovery keeps every committed entry, never runs if a majority is intact, and never overstates which writes are kept', () => {
     fc.assert(
       fc.property(kinds, (all) => {
         const nodes = all.map((each, at) =>
@@ -246,9 +274,9 @@ describe('for any combination of disks', () => {
         expect(upToDate.length).toBeLessThan(quorum(all.length));
         const { survivor, losses } = plan.recommended;
         for (const other of plan.candidates)
-          expect(BigInt(other.survivor.committed) <= BigInt(survivor.committed)).toBe(true);
+          expect(BigInt(other.survivor.committed) <= BigInt(survivor.keptIndex)).toBe(true);
         if ('before' in losses.kept)
-          expect(BigInt(survivor.report.served!.index) <= BigInt(survivor.committed)).toBe(true);
+          expect(BigInt(survivor.report.served!.index) <= BigInt(survivor.keptIndex)).toBe(true);
         expect(lossSentences(plan.chosen).length).toBeGreaterThan(0);
       }),
       { numRuns: 500 },
@@ -280,22 +308,23 @@ describe('the recovery preview', () => {
       etcd3: abandoned: etcd3 (10.0.0.13:2400) does not answer
       etcd4: abandoned: etcd4 (10.0.0.14:2400) does not answer; etcd is still running
 
-      Recommended: etcd0, because it has the highest commit index (160, compared with 158 on etcd1), so it has every write committed on the other surviving members.
+      Recommended: etcd0, because it has the most up-to-date log (index 162 in term 2, compared with 158 in term 2 on etcd1).
 
       If you recover from etcd0:
         - All writes acknowledged before 2026-01-31T10:00:00.000Z (etcd0's clock) are kept. An unknown number of later writes may be lost.
-        - At least 10 entries in the raft log will be lost: the agent on etcd0 saw member a000000000000004 at index 170, but etcd0 has only committed up to 160.
-        - 2 entries at the end of the raft log on etcd0 were never marked as committed and will be discarded. This may include acknowledged writes.
+        - At least 8 entries in the raft log will be lost: the agent on etcd0 saw member a000000000000004 at index 170, but etcd0 can be recovered only up to 162.
+        - The whole raft log on etcd0 is kept, including 2 entries not marked as committed. Writes that timed out may therefore take effect.
         - etcd3, etcd4 cannot form a quorum, but clients connected only to those hosts may read stale data until the agents there are back online.
         - etcd is still running on etcd4: stop it first.
 
       Steps:
-        1. start etcd on etcd1 so that the snapshot includes the latest raft log entries
-        2. save a snapshot of etcd0, etcd1 to this host, one file per node; skip etcd1 if etcd does not start there
-        3. test the snapshot of etcd0 on every participating node
-        4. move all data on etcd0, etcd1, etcd2 aside; nothing is deleted
-        5. restore that snapshot on etcd0, etcd1, etcd2 with a new cluster ID
-        6. start all members and compare their keys
+        1. replay the raft log of etcd0 up to index 162 on a copy of its data
+        2. replay the raft log of etcd1 up to index 158 on a copy of its data
+        3. save a snapshot of etcd0, etcd1 to this host, one file per node; skip etcd1 if the log cannot be applied
+        4. test the snapshot of etcd0 on every participating node
+        5. move all data on etcd0, etcd1, etcd2 aside; nothing is deleted
+        6. restore that snapshot on etcd0, etcd1, etcd2 with a new cluster ID
+        7. start all members and compare their keys
       To recover from another node: --from etcd1
       etcd3, etcd4: will rejoin automatically once back online.
       Initial members: etcd0, etcd1, etcd2."

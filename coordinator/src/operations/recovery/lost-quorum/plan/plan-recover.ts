@@ -14,7 +14,15 @@ import { coordinator } from '../../../../base/advice/coordinator.js';
 import { refusals } from '../../../../base/advice/refusals.js';
 import type { RecoveryInputs } from './inputs.js';
 import { type Losses, lossesOf } from './losses.js';
-import { compareNumbers, recommendationReason, type Survivor, survivorsOf, whyNoData } from './survivors.js';
+import {
+  compareKept,
+  compareNumbers,
+  highest,
+  recommendationReason,
+  type Survivor,
+  survivorsOf,
+  whyNoData,
+} from './survivors.js';
 
 export interface Candidate {
   readonly survivor: Survivor;
@@ -72,7 +80,7 @@ export type Recovery = Extract<RecoverPlan, { kind: 'recover' }>;
 
 /**
  * Checks that the recovery plan that the operator confirmed is still valid. The set of nodes must be unchanged, and the
- * chosen survivor's commit index must not have decreased. No other survivor may have a higher commit index, unless the
+ * chosen survivor must not have lost entries. No other survivor may be more up to date, unless the
  * operator overrode the recommendation (`overruled`).
  */
 export function isStillValid(before: Recovery, now: Recovery, overruled: boolean): boolean {
@@ -80,8 +88,8 @@ export function isStillValid(before: Recovery, now: Recovery, overruled: boolean
   return (
     before.takePart.join() === now.takePart.join() &&
     was!.node === is!.node &&
-    compareNumbers(is!.committed, was!.committed) >= 0 &&
-    (overruled || compareNumbers(is!.committed, best!.committed) >= 0)
+    compareNumbers(is!.keptIndex, was!.keptIndex) >= 0 &&
+    (overruled || compareKept(is!, best!, highest(is!.committed, best!.committed)) >= 0)
   );
 }
 
@@ -101,7 +109,8 @@ export function planRecover(situation: RecoveryInputs): RecoverPlan {
   if (through.length > 0) return { kind: 'quorum', through: [...new Set(through)].sort() };
 
   const survivors = survivorsOf(situation);
-  const voters = survivors[0]?.members.filter(({ role }) => role === 'voter') ?? [];
+  const [furthest] = survivors.toSorted((a, b) => compareNumbers(b.committed, a.committed));
+  const voters = furthest?.members.filter(({ role }) => role === 'voter') ?? [];
   const seen: ObservedDisks = {
     candidates: survivors.map((survivor) => ({ survivor, losses: lossesOf(survivor, nodes) })),
     empty: nodes.flatMap((each) =>

@@ -1,16 +1,17 @@
 /** Lists the recovery steps shown in the confirmation prompt and the audit log. */
 import type { Recovery } from './plan-recover.js';
+import { catchUpOf } from './survivors.js';
 
 export function describeRecoverySteps({ chosen, candidates, takePart }: Recovery): string[] {
-  const stopped = candidates
-    .filter(({ survivor }) => survivor.etcd === 'stopped')
-    .map(({ survivor }) => survivor.node);
-  const optional = stopped.filter((node) => node !== chosen.survivor.node);
+  const lagging = candidates.map(({ survivor }) => survivor).filter((each) => catchUpOf(each) !== 'none');
+  const optional = lagging.map(({ node }) => node).filter((node) => node !== chosen.survivor.node);
   return [
-    ...(stopped.length === 0
-      ? []
-      : [`start etcd on ${stopped.join(', ')} so that the snapshot includes the latest raft log entries`]),
-    `save a snapshot of ${candidates.map(({ survivor }) => survivor.node).join(', ')} to this host${candidates.length > 1 ? ', one file per node' : ''}${optional.length === 0 ? '' : `; skip ${optional.join(', ')} if etcd does not start there`}`,
+    ...lagging.map(({ node, etcd, keptIndex, replayBlocker }) =>
+      replayBlocker === null
+        ? `replay the raft log of ${node} up to index ${keptIndex} on a copy of its data`
+        : `${etcd === 'stopped' ? 'start' : 'wait for'} etcd on ${node} to apply its raft log up to index ${keptIndex}`,
+    ),
+    `save a snapshot of ${candidates.map(({ survivor }) => survivor.node).join(', ')} to this host${candidates.length > 1 ? ', one file per node' : ''}${optional.length === 0 ? '' : `; skip ${optional.join(', ')} if the log cannot be applied`}`,
     `test the snapshot of ${chosen.survivor.node} on every participating node`,
     `move all data on ${takePart.join(', ')} aside; nothing is deleted`,
     `restore that snapshot on ${takePart.join(', ')} with a new cluster ID`,

@@ -1,19 +1,32 @@
 /**
  * Finds the nodes that still have cluster data and ranks them by how up to date they are.
  *
- * Survivors are ranked by commit index, because only committed entries are saved and restored. Committed logs never
- * diverge, so the survivor with the highest commit index has every entry that the others could contribute.
+ * A member learns of a commit after the client does, and stores its commit index lazily. Acknowledged writes can
+ * therefore be anywhere in its log, so a recovery keeps the whole log, and ranks the logs as a raft election does.
  */
 import { comparePositions, isBehind, type WalPosition } from '@etcd-agent/etcd';
 import type { DiskReport, ReportedMember } from '@etcd-agent/protocol';
 import type { ObservedNode, RecoveryInputs } from './inputs.js';
 
-export interface Survivor {
+/** The first agent level with `snapshot.ofWal`. */
+const replayLevel = 11;
+
+export interface Survivor extends MemberData {
+  /** The last log index that a recovery from this member keeps. */
+  readonly keptIndex: string;
+  /**
+   * Why the agent cannot replay the WAL with a temporary etcd, or null if it can. Without a replay, only the member's
+   * own etcd can apply entries, and it stops at the commit index.
+   */
+  readonly replayBlocker: 'olderAgent' | 'learner' | null;
+}
+
+interface MemberData {
   readonly node: string;
   readonly memberId: string;
   /**
    * The state of etcd on this node. `runs` means that etcd is responding. `silent` means that etcd started without
-   * quorum: it has applied its committed entries but is not serving requests. If etcd is not responding, the other
+   * quorum: it is not serving requests, and may still be loading its data. If etcd is not responding, the other
    * fields are read from disk.
    */
   readonly etcd: 'runs' | 'silent' | 'stopped';
@@ -41,13 +54,46 @@ export interface Survivor {
 /** Returns the survivors, most up to date first. */
 export function survivorsOf({ cluster, nodes }: RecoveryInputs): Survivor[] {
   const found = nodes.flatMap((node) => {
-    const survivor = node.kind === 'reported' ? survivorIn(node.report, cluster.clusterId, nodes) : undefined;
-    return survivor === undefined ? [] : [survivor];
+    if (node.kind !== 'reported') return [];
+    const data = memberDataIn(node.report, cluster.clusterId, nodes);
+    return data === undefined ? [] : [asSurvivor(data, node.agentLevel)];
   });
-  found.sort(furtherFirst);
-  const members = found[0]?.members ?? [];
+  const [furthest] = found.sort(furtherFirst);
+  if (furthest === undefined) return [];
   // Ignore data from members that have since been removed from the cluster.
-  return found.filter(({ memberId }) => members.some(({ id }) => id === memberId));
+  const current = found.filter(({ memberId }) => furthest.members.some(({ id }) => id === memberId));
+  return current.sort((a, b) => compareKept(b, a, furthest.committed));
+}
+
+function asSurvivor(data: MemberData, agentLevel: number): Survivor {
+  const { members, memberId, committed, lastIndex } = data;
+  // A learner cannot elect itself, so a temporary etcd would never serve its data.
+  if (members.some(({ id, role }) => id === memberId && role === 'learner'))
+    return { ...data, keptIndex: committed, replayBlocker: 'learner' };
+  if (agentLevel < replayLevel) return { ...data, keptIndex: committed, replayBlocker: 'olderAgent' };
+  return { ...data, keptIndex: highest(lastIndex, committed), replayBlocker: null };
+}
+
+/**
+ * Positive if a recovery from `a` keeps more than one from `b`. The entries up to `committed`, the highest known commit
+ * index, take precedence over any that may never have been acknowledged.
+ */
+export function compareKept(a: Survivor, b: Survivor, committed: string): number {
+  const byIndex = compareNumbers(a.keptIndex, b.keptIndex);
+  if ([a, b].some(({ keptIndex }) => compareNumbers(keptIndex, committed) < 0)) return byIndex;
+  return compareNumbers(a.lastTerm, b.lastTerm) || byIndex;
+}
+
+/** The last log index that is known to be in the database. etcd does not record it on disk for every kind of entry. */
+export function appliedIndexIn({ etcd, data }: DiskReport): string {
+  if (etcd.kind === 'answers') return etcd.appliedIndex;
+  return data.kind === 'wal' && data.database.kind === 'read' ? data.database.consistentIndex : '0';
+}
+
+/** How the entries up to `keptIndex` get into the survivor's snapshot. */
+export function catchUpOf({ report, keptIndex, replayBlocker }: Survivor): 'none' | 'replay' | 'ownEtcd' {
+  if (compareNumbers(appliedIndexIn(report), keptIndex) >= 0) return 'none';
+  return replayBlocker === null ? 'replay' : 'ownEtcd';
 }
 
 /** Explains why a reachable node has no usable data. */
@@ -68,11 +114,11 @@ export function whyNoData(report: DiskReport, clusterId: string): string {
   }
 }
 
-function survivorIn(
+function memberDataIn(
   report: DiskReport,
   clusterId: string,
   nodes: readonly ObservedNode[],
-): Survivor | undefined {
+): MemberData | undefined {
   const { node, etcd, data } = report;
   const end =
     data.kind === 'wal' && data.clusterId === clusterId && data.end.kind === 'read' ? data.end : undefined;
@@ -89,7 +135,7 @@ function survivorIn(
       memberId: etcd.memberId,
       etcd: 'runs',
       revision: etcd.revision,
-      committed: etcd.appliedIndex,
+      committed: highest(wal.commit, etcd.appliedIndex),
       lastTerm: wal.lastTerm,
       lastIndex: highest(wal.lastIndex, etcd.appliedIndex),
       changedAt: end?.changedAt,
@@ -158,8 +204,12 @@ const readiness: readonly Survivor['etcd'][] = ['runs', 'silent', 'stopped'];
 /** Explains to the operator why `first` is recommended over `second`. */
 export function recommendationReason(first: Survivor, second: Survivor | undefined): string {
   if (second === undefined) return 'it is the only node that has data';
-  if (first.committed !== second.committed)
+  if (first.keptIndex !== first.committed && comparePositions(logEnd(first), logEnd(second)) > 0)
+    return `it has the most up-to-date log (index ${first.lastIndex} in term ${first.lastTerm}, compared with ${second.lastIndex} in term ${second.lastTerm} on ${second.node})`;
+  if (compareNumbers(first.committed, second.committed) > 0)
     return `it has the highest commit index (${first.committed}, compared with ${second.committed} on ${second.node}), so it has every write committed on the other surviving members`;
+  if (compareNumbers(first.keptIndex, second.keptIndex) > 0)
+    return `more of its log can be recovered (up to index ${first.keptIndex}, compared with ${second.keptIndex} on ${second.node})`;
   if (comparePositions(logEnd(first), logEnd(second)) !== 0)
     return `it is tied for the highest commit index and has the most up-to-date log (index ${first.lastIndex}, term ${first.lastTerm})`;
   if (first.revision !== second.revision)
@@ -178,6 +228,6 @@ export function compareNumbers(a: string, b: string): number {
   return left === right ? 0 : left < right ? -1 : 1;
 }
 
-function highest(a: string, b: string): string {
+export function highest(a: string, b: string): string {
   return compareNumbers(a, b) >= 0 ? a : b;
 }

@@ -19,6 +19,7 @@ export interface Disk {
   /** The last log index that the agent observed for each member. The raft term is taken from `term`. */
   readonly remembers?: Readonly<Record<number, number>>;
   readonly servedIndex?: number;
+  readonly hasOlderAgent?: boolean;
   readonly paused?: boolean;
   readonly service?: DiskReport['service']['kind'];
 }
@@ -26,7 +27,8 @@ export interface Disk {
 /** A reachable node in a cluster with `voters` voting members. */
 export function node(at: number, voters: number, disk: Disk | 'wiped'): ObservedNode {
   const name = `etcd${at}`;
-  return { name, kind: 'reported', report: report(at, voters, disk) };
+  const agentLevel = disk !== 'wiped' && disk.hasOlderAgent ? 10 : 11;
+  return { name, kind: 'reported', report: report(at, voters, disk), agentLevel };
 }
 
 export function silentNode(at: number, etcdAnswers = false): ObservedNode {
