@@ -92,6 +92,7 @@ export { comparePositions, isBehind, WalTailReader } from './disk/wal-tail.js';
 export { type Overlay, withOverlay } from './edit/append-entries.js';
 export { type EditedSnapshot, editSnapshot, type KeyEdit } from './edit/edit-snapshot.js';
 export { countVoters, type Verdict, type VoterCounts, verdictOf } from './health.js';
+export { readCompaction } from './history/compaction.js';
 export {
   type AppendedEntry,
   encodeAppend,

@@ -16,7 +16,10 @@ import {
   encodeAppend,
   isAtLeast,
   isRemovedIn,
+  lastTransaction,
   type MemberId,
+  type ReadAt,
+  readCompaction,
   removalEntry,
   replayMemberName,
 } from '@etcd-agent/etcd';
@@ -50,6 +53,8 @@ const restored = { index: 3, term: 1 };
 
 export class Follower {
   private previous = restored;
+  private isSaved = false;
+  private readonly readAt: ReadAt = (offset, length) => linuxFiles.readRange(this.path, offset, length);
 
   private constructor(
     private readonly options: FollowerOptions,
@@ -139,19 +144,47 @@ export class Follower {
 
   /** Stops etcd once its database has every entry, and returns the database's path. */
   async finish(): Promise<string> {
-    const path = join(temporaryDataDir(this.options.directory), 'member', 'snap', 'db');
-    // Removing a member is a last write that is visible in the file and touches no key.
-    await this.append([removalEntry(this.ids[2])]);
-    await this.waitFor('save its database', () =>
-      isRemovedIn((offset, length) => linuxFiles.readRange(path, offset, length), this.ids[2]),
-    );
+    await this.save();
     await this.kill();
-    return path;
+    return this.path;
+  }
+
+  /** Waits for the compactions, which etcd runs in the background. No entry may be appended afterward. */
+  async compacted(): Promise<{ revision: number; sizeBytes: number; usedBytes: number }> {
+    await this.save();
+    let revision: number | undefined;
+    // Every commit restarts the timeout, because a large compaction can take longer.
+    while (revision === undefined) {
+      const transaction = await lastTransaction(this.readAt);
+      await this.waitFor('finish its compaction', async () => {
+        const { scheduled, finished } = await readCompaction(this.readAt);
+        if (transaction !== (await lastTransaction(this.readAt))) return true;
+        if (finished >= scheduled) revision = finished;
+        return revision !== undefined;
+      });
+    }
+    return {
+      revision,
+      sizeBytes: await this.gauge('etcd_mvcc_db_total_size_in_bytes'),
+      usedBytes: await this.gauge('etcd_mvcc_db_total_size_in_use_in_bytes'),
+    };
   }
 
   kill(): Promise<void> {
     this.agent.destroy();
     return this.etcd.kill();
+  }
+
+  private get path(): string {
+    return join(temporaryDataDir(this.options.directory), 'member', 'snap', 'db');
+  }
+
+  private async save(): Promise<void> {
+    if (this.isSaved) return;
+    // Removing a member is a last write that is visible in the file and touches no key.
+    await this.append([removalEntry(this.ids[2])]);
+    await this.waitFor('save its database', () => isRemovedIn(this.readAt, this.ids[2]));
+    this.isSaved = true;
   }
 
   private async gauge(name: string): Promise<number> {

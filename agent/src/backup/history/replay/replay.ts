@@ -1,14 +1,23 @@
 /** Replays the log onto a snapshot, and turns the result into an ordinary snapshot. */
 import { open, truncate } from 'node:fs/promises';
-import { allocatedBytes, decodeSegment, type Segment, segmentBytesMax } from '@etcd-agent/etcd';
+import {
+  allocatedBytes,
+  decodeSegment,
+  readCompaction,
+  type Segment,
+  segmentBytesMax,
+} from '@etcd-agent/etcd';
 import { appendAt, linuxFiles, sha256OfFile } from '@etcd-agent/platform';
 import { type ReplayTarget, sizeText } from '@etcd-agent/protocol';
 import { collectGarbage } from '../../../host/collect-garbage.js';
 import type { Base } from '../archive/layout.js';
+import { defragment } from './defragment.js';
 import { feed } from './feed.js';
 import { Follower, type FollowerOptions } from './follower.js';
 
 const largeSegmentBytes = 2 * 1024 ** 2;
+/** Less free space than this share of the file is not worth a copy of the database. */
+const freeShareMin = 0.05;
 
 export interface ReplayOptions extends FollowerOptions {
   /** The replay fails before the free disk space falls below this. */
@@ -26,7 +35,11 @@ export async function replay(
   const follower = await Follower.start(options, base.file);
   try {
     const revision = await feed(follower, base.index, withinResources(options, segments), target);
-    return { path: await follower.finish(), revision };
+    // A scheduled test discards its result.
+    const shrinks = options.launcher.priority !== 'low' && (await canShrink(options, follower, base.file));
+    const path = await follower.finish();
+    if (shrinks) await defragment(options, path);
+    return { path, revision };
   } finally {
     await follower.kill();
   }
@@ -50,6 +63,19 @@ export async function* readUploadedSegments(path: string, history: string): Asyn
   } finally {
     await file.close();
   }
+}
+
+async function canShrink(
+  { directory, reserveBytes }: ReplayOptions,
+  follower: Follower,
+  baseFile: string,
+): Promise<boolean> {
+  const base = await readCompaction((offset, length) => linuxFiles.readRange(baseFile, offset, length));
+  const { revision, sizeBytes, usedBytes } = await follower.compacted();
+  // A large result is better than none, and the plan of a restore compares it with the quota.
+  if ((await linuxFiles.freeBytes(directory)) < reserveBytes + usedBytes) return false;
+  // The pages that the last compaction freed may still count as used.
+  return revision > base.finished || sizeBytes - usedBytes >= freeShareMin * sizeBytes;
 }
 
 async function* withinResources(
