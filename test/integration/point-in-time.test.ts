@@ -232,7 +232,7 @@ describe('a cluster with snapshots.continuous', () => {
     expectOutput(
       await cluster.coordinator(['restore', '--until', 'end', '--dry-run']),
       0,
-      new RegExp(`next: .* restore --until ${revision}$`, 'm'),
+      new RegExp(`next: .* restore --until ${revision}@\\d+ etcd\\d:\\S+$`, 'm'),
     );
   });
 

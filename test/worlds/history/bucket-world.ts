@@ -1,4 +1,4 @@
-/** A three-node cluster that uploads to SeaweedFS through a front that injects faults. */
+/** A cluster that uploads to SeaweedFS through a front that injects faults. */
 import { writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { parseSegmentName, type SegmentName } from '@etcd-agent/etcd';
@@ -10,8 +10,8 @@ import { testCluster } from '../../support/test-cluster.js';
 export type BucketWorld = Awaited<ReturnType<typeof bucketWorld>>;
 
 /** Starts the S3 server. `bootstrap` starts the cluster. */
-export async function bucketWorld() {
-  const [s3, cluster] = await Promise.all([startS3Server(), testCluster()]);
+export async function bucketWorld(options?: Parameters<typeof testCluster>[0]) {
+  const [s3, cluster] = await Promise.all([startS3Server(), testCluster(options)]);
   const [front, destination] = await Promise.all([
     startS3Front(s3.endpoint, { tls: true }),
     s3.createBucket(),

@@ -24,15 +24,15 @@ export function setCommandArgs(words: readonly string[]): void {
 
 /**
  * Makes `sameCommand` repeat a snapshot argument such as `latest` as the name that it resolved to, so that a suggested
- * command cannot select a different snapshot.
+ * command cannot select a different snapshot. If none was typed, the name is appended.
  */
-export function pinArgument(typed: string, resolved: string): void {
-  typedWords = wordsWith(typed, resolved);
+export function pinArgument(typed: string | undefined, resolved: string): void {
+  typedWords = typed === undefined ? [...typedWords, resolved] : wordsWith(typed, resolved);
 }
 
 /** Like `sameCommand`, but with another value for one argument. */
-export function sameCommandWith(typed: string, other: string): string {
-  return commandOf(wordsWith(typed, other), []);
+export function sameCommandWith(typed: string, other: string, ...more: readonly string[]): string {
+  return commandOf(wordsWith(typed, other), more);
 }
 
 /** Makes `sameCommand` repeat an option with the value that it resolved to. */

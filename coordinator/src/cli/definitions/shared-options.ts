@@ -1,6 +1,7 @@
 /** Options and value parsers that several commands use. */
 import { InvalidArgumentError } from 'commander';
 import { parseDuration } from '../../base/durations.js';
+import { parseLogPosition, positionMoment } from '../../base/log-position.js';
 import { type Moment, parseMoment } from '../../base/moments.js';
 import type { OutputFormat } from '../../base/view.js';
 import { flag, hidden, type Parameter, parsed, text } from './parameters.js';
@@ -19,6 +20,8 @@ export function duration(value: string): number {
 }
 
 export function moment(value: string): Moment {
+  const position = parseLogPosition(value);
+  if (position !== undefined) return positionMoment(position);
   try {
     return parseMoment(value, Date.now());
   } catch (error) {

@@ -1,11 +1,12 @@
 /** `coordinator restore` replaces the cluster's data with a snapshot, and `restore undo` moves the previous data back. */
 import { existsSync } from 'node:fs';
-import { coordinator, sameCommand, storedCommand, withoutDryRun } from '../../../base/advice/coordinator.js';
+import { coordinator, pinArgument, storedCommand, withoutDryRun } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure, type Remedy } from '../../../base/failure.js';
 import type { View } from '../../../base/view.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
+import { type AfterSnapshot, archivedAfter } from '../../../operations/backup/history/after-snapshot.js';
 import type { UntilRequest } from '../../../operations/backup/history/failures.js';
 import { type ResolvedUntil, withPointInTime } from '../../../operations/backup/history/point-in-time.js';
 import type { SnapshotRequest } from '../../../operations/backup/snapshots/sources/plan/snapshot-argument.js';
@@ -35,12 +36,19 @@ import { unfinishedMigration } from '../../../store/state/migration-record.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import type { Options } from '../../definitions/index.js';
+import { withQuotaCheck } from './restore-quota.js';
 import { nothingToResumeView, restoredView, restorePlanText, undoPlanText } from './restore-view.js';
 
 export async function restore(context: CommandContext, given: Options<'restore'>): Promise<View> {
   if (given.resume) return resumeRestore(context, given.timeoutMs);
-  if (given.until !== undefined)
-    return restoreUntil(context, { ...given, until: given.until, argument: given.snapshot }, given);
+  if (given.until !== undefined) {
+    // The snapshot is optional here, so a trailing word is one only if it cannot be a node name.
+    const { file, without } = given.without.at(-1)?.includes(':')
+      ? fileAndNodes(given.snapshot, given.without)
+      : { file: given.snapshot, without: given.without };
+    const request = { ...given, until: given.until, argument: file, isRepeatable: given.dryRun };
+    return restoreUntil(context, request, { ...given, without });
+  }
   const { file, without } = fileAndNodes(given.snapshot, given.without);
   if (file === undefined) throw missingSnapshotArgument();
   const { recoveryFile, credentialsFile } = given;
@@ -73,17 +81,18 @@ async function restoreSnapshot(
     );
     return resumeRestore(context, flags.timeoutMs);
   }
-  if (alias !== undefined && cluster.topology.snapshots?.continuous)
-    context.terminal.show(`to include the writes after the snapshot: ${sameCommand('--until', 'end')}`);
   const canUndo = record === undefined || !(await isOnNewHosts(cluster.state, record.bootstrapId));
-  return withSnapshotArgument(context, cluster, request, async ({ name, sha256, withFile }) => {
+  return withSnapshotArgument(context, cluster, request, async ({ name, sha256, listing, withFile }) => {
     // The nodes already have the snapshot of an interrupted restore, so resuming needs no download.
     if (sha256 !== undefined && isRerun(record, name, sha256, canUndo))
       return resumeRestore(context, flags.timeoutMs);
     return withFile(async (path) => {
       const file = await context.progress.phase('Read the snapshot', () => readRestorable(path));
       if (isRerun(record, name, file.sha256, canUndo)) return resumeRestore(context, flags.timeoutMs);
-      return restoreFrom(context, cluster, name, file, { ...flags, alias });
+      pinArgument(argument, name);
+      const revision = Number(file.backend.revision);
+      const after = await archivedAfter(cluster, { argument: name, sha256: file.sha256, revision, listing });
+      return restoreFrom(context, cluster, name, file, { ...flags, alias }, after);
     });
   });
 }
@@ -106,7 +115,7 @@ async function restoreUntil(
   await restorableRecord(cluster);
   return withPointInTime(context, cluster, request, async ({ name, path, until }) => {
     const file = await context.progress.phase('Read the snapshot', () => readRestorable(path));
-    const view = await restoreFrom(context, cluster, name, file, { ...flags, alias }, until);
+    const view = await restoreFrom(context, cluster, name, file, { ...flags, alias }, { until });
     const next = flags.dryRun ? [nextStep(withoutDryRun())] : [];
     return { ...view, document: { ...view.document!, until }, notes: [...(view.notes ?? []), ...next] };
   });
@@ -140,17 +149,20 @@ async function restoreFrom(
   path: string,
   file: RestorableFile,
   flags: Options<'restore'> & { readonly alias: string | undefined },
-  until?: ResolvedUntil,
+  { until, omitted, lines = [] }: Partial<AfterSnapshot> & { readonly until?: ResolvedUntil },
 ): Promise<View> {
   const { sha256, bytes, seal } = file;
   const preview = (plan: RestorePlan, observed: ObservedRestore) =>
-    restorePlanText({ ...file, path }, plan, observed, until);
+    restorePlanText({ ...file, path }, { ...plan, losses: [...plan.losses, ...lines] }, observed, until);
   const outcome = await runChange(context, new RestoreChange(context, { ...flags, file }), {
     ...flags,
     preview,
   });
   const { plan, observed, notes } = outcome;
-  if (outcome.kind === 'done') return resultView(observed.cluster, outcome.result);
+  if (outcome.kind === 'done') {
+    const view = await resultView(observed.cluster, outcome.result);
+    return omitted === undefined ? view : { ...view, notes: [...lines, ...(view.notes ?? [])] };
+  }
   return {
     document: {
       ...plan,
@@ -162,6 +174,7 @@ async function restoreFrom(
       sha256,
       bytes,
       seal,
+      ...(omitted && { omitted }),
     },
     table: preview(plan, observed),
     notes: ['a copy of the snapshot remains on these nodes', ...notes],
@@ -194,7 +207,10 @@ export async function resumeRestore(
 }
 
 async function resultView(cluster: Cluster, result: OperationResult): Promise<View> {
-  return restoredView(cluster, result, await isOnNewHosts(cluster.state, result.operation.id));
+  const onNewHosts = await isOnNewHosts(cluster.state, result.operation.id);
+  return withQuotaCheck(cluster, result.seen, (seen) =>
+    restoredView(cluster, { ...result, seen }, onNewHosts),
+  );
 }
 
 function missingSnapshotArgument(): Failure {

@@ -84,18 +84,18 @@ export class BucketLog {
     remote: RemoteSegment,
     identities: readonly string[],
     otherSnapshot: Remedy,
-  ): Promise<{ bytes: Buffer; samples: Segment['samples'] }> {
+  ): Promise<{ bytes: Buffer } & Pick<Segment, 'samples' | 'entries'>> {
     const { decrypt } = await import('@etcd-agent/offsite');
     const what = `cannot read the log segment s3://${this.bucket.destination.bucket}/${remote.key}`;
     try {
       const bytes = await buffer(
         decrypt([await this.bucket.get(remote.key, segmentBytesMax)], identities, 'the object'),
       );
-      const { samples } = decodeSegment(bytes, 'the object', remote);
+      const { samples, entries } = decodeSegment(bytes, 'the object', remote);
       const { revision, atMs } = samples.at(-1) ?? remote;
       if (revision !== remote.revision || atMs !== remote.atMs)
         throw new Malformed('the object has another revision or time than its name says');
-      return { bytes, samples };
+      return { bytes, samples, entries };
     } catch (error) {
       if (error instanceof Malformed)
         throw new Failure({ exit: 'failed', what: `${what}: ${error.message}`, ...otherSnapshot });

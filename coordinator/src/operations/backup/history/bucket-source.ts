@@ -25,6 +25,7 @@ import {
   withBase,
   withUntil,
 } from './failures.js';
+import { latenessOf } from './plan/lateness.js';
 import { type LocatedRange, type Point, reaches, startsBy, windowsOf } from './plan/windows.js';
 import { clockMsMax, currentHistory, revisionPoint, timePoint } from './resolve-point.js';
 
@@ -77,8 +78,12 @@ export async function findSource(cluster: Cluster, search: Search, wanted: strin
     if (until.kind === 'time')
       point ??= pointInGap(range, until.atMs) ?? (await resolveInChain({ base, chain }, read, until.atMs));
     if (!startsBy(base, point!)) continue;
-    if (!reaches(range, point!)) break;
     const { target } = point!;
+    // A segment's name can understate its revision, so a position is located by its index.
+    const index = until.kind === 'revision' && target !== 'end' ? target.index : 0;
+    if (index > 0 && base.index > index) continue;
+    const endsThere = chain.some(({ last }) => last === index);
+    if (!endsThere && !reaches(range, point!)) break;
     if (target === 'end') {
       await refuseOutdatedEnd(log, snapshots, range);
       return { base, chain, point: { target, resolvedMs: Date.parse(range.until.at) }, warnings };
@@ -87,7 +92,9 @@ export async function findSource(cluster: Cluster, search: Search, wanted: strin
       ({ revision, last }) =>
         revision > target.revision || (revision === target.revision && last >= target.index),
     );
-    return { base, chain: needed === -1 ? chain : chain.slice(0, needed), point: point!, warnings };
+    const source = { base, chain: needed === -1 ? chain : chain.slice(0, needed), point: point! };
+    if (until.kind === 'time') warnings.push(...(await clockWarnings(source, snapshot, read, until.atMs)));
+    return { ...source, warnings };
   }
   const all = windowsOf(await log.ranges(snapshots), current);
   const windows = all.filter(isWanted);
@@ -188,4 +195,35 @@ async function resolveInChain(
       "the revision at that time by the host's clock",
     ),
   });
+}
+
+/** Warns unless the bucket's own timestamps prove that the point is not after the requested time. */
+async function clockWarnings(
+  source: Source,
+  snapshot: RemoteSnapshot,
+  read: ReadSegment,
+  atMs: number,
+): Promise<string[]> {
+  const { base, chain, point } = source;
+  const { target, resolvedMs = atMs } = point;
+  const uploads = [{ ...snapshot, atMs: Date.parse(base.from.at) }, ...chain].map((each) => ({
+    ...each,
+    uploadedMs: Date.parse(each.modifiedAt),
+  }));
+  // After an idle period, the last segment only shows that nothing had changed.
+  if (target !== 'end' && uploads.at(-2)?.revision === target.revision) {
+    const { entries } = await read(source, chain.at(-1)!);
+    const reached = chain.at(-2)?.last ?? base.index;
+    if (!entries.some(({ index }) => index > reached && index <= target.index)) uploads.pop();
+  }
+  const lateness = latenessOf(uploads, resolvedMs, atMs);
+  if (lateness === undefined) return [];
+  const { lateMsMax, safeRevision } = lateness;
+  const advice =
+    safeRevision === undefined
+      ? 'use a time that much earlier'
+      : withUntil(safeRevision, 'was in the bucket by then');
+  return [
+    `if the uploading host's clock was behind, this state may include writes from up to ${Math.ceil(lateMsMax / 1_000)} s after ${localTimeText(atMs)}; to exclude them: ${advice}`,
+  ];
 }

@@ -59,7 +59,9 @@ export async function replayFromBucket(
         { sha256, uploaded, target: point.target },
         historyLimits.replayMsMax,
       );
-      return { ...replayed, link, base: argument, point, warnings };
+      const end = { revision: replayed.revision, index: source.chain.at(-1)?.last ?? index };
+      const target = point.target === 'end' ? end : point.target;
+      return { ...replayed, link, base: argument, point: { ...point, target }, warnings };
     } finally {
       await link.call('snapshot.forget', { sha256 }).catch(() => {});
     }

@@ -1,8 +1,9 @@
 /** Turns `--until` into an ordinary snapshot, from the hosts' archives if possible and otherwise from the bucket. */
-import { pinOption } from '../../../base/advice/coordinator.js';
+import { pinArgument, pinOption } from '../../../base/advice/coordinator.js';
 import { runAgain } from '../../../base/advice/retry.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
+import { positionMoment } from '../../../base/log-position.js';
 import { localTimeText, type Moment } from '../../../base/moments.js';
 import type { Reached } from '../../../cluster/link/connect.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
@@ -10,6 +11,7 @@ import { storedOnAgent } from '../snapshots/sources/locate-on-agent.js';
 import { withPlaintext } from '../snapshots/sources/located-snapshot.js';
 import { parseSnapshotArgument } from '../snapshots/sources/plan/snapshot-argument.js';
 import { type UntilRequest, withAdvice } from './failures.js';
+import { fixedEnd } from './fixed-end.js';
 import { replayFromBucket } from './from-bucket.js';
 import { type Replayed, replayOnHosts } from './from-hosts.js';
 import type { Point } from './plan/windows.js';
@@ -49,7 +51,11 @@ export function withPointInTime<T>(
       point,
       warnings = [],
     } = await replay(context, cluster, reached, request);
-    if (request.until.kind === 'end') pinOption('--until', String(revision));
+    pinState(request, { base: name, revision, point });
+    if (request.isRepeatable && point.target === 'end')
+      context.terminal.show(
+        'the suggested command also includes any writes that are archived before it runs',
+      );
     return withPlaintext(context, { ...storedOnAgent(link, snapshot), name }, async (path) => {
       // A restore must send its own copy, because this one is deleted when the connection closes.
       await link.call('snapshot.forget', { sha256: snapshot.sha256 }).catch(() => {});
@@ -61,6 +67,18 @@ export function withPointInTime<T>(
       return use({ name, path, until });
     });
   });
+}
+
+/** Makes suggested commands select the state that was replayed. */
+function pinState(
+  { until, argument, option, isRepeatable }: UntilRequest,
+  { base, revision, point: { target } }: Pick<Replayed, 'base' | 'revision' | 'point'>,
+): void {
+  if (isRepeatable) pinArgument(argument, base);
+  else if (until.kind !== 'end') return;
+  // A revision determines the keys, which are all that `--from` reads, but not the users and leases.
+  if (option === '--from') pinOption('--until', String(revision));
+  else if (target !== 'end') pinOption('--until', positionMoment(target).typed);
 }
 
 /** Keeps suggested commands from repeating an age, which would mean a later time by then. */
@@ -102,7 +120,16 @@ async function replay(
       'warning: the bucket may have newer writes than the reachable hosts; to use it, name s3:latest',
     );
   try {
-    return await replayOnHosts(context, cluster, reached, request);
+    const end =
+      request.isRepeatable && until.kind === 'end' ? await fixedEnd(cluster, reached, argument) : undefined;
+    if (end === undefined) return await replayOnHosts(context, cluster, reached, request);
+    for (const why of end.problems)
+      context.terminal.show(`warning: newer writes may be archived elsewhere: ${why}`);
+    const replayed = await replayOnHosts(context, cluster, reached, {
+      ...request,
+      until: positionMoment(end.position),
+    });
+    return { ...replayed, point: { ...replayed.point, resolvedMs: end.atMs } };
   } catch (error) {
     if (!hasBucket || !(error instanceof Failure) || error.parts.exit === 'interrupted') throw error;
     if (!recoveryFile)

@@ -1,6 +1,7 @@
 /** Resolves `--until` to a revision, using the agents' records. */
 import type { TimeResolution } from '@etcd-agent/etcd';
 import { historyOf, timeText } from '@etcd-agent/protocol';
+import { parseLogPosition } from '../../../base/log-position.js';
 import type { Moment } from '../../../base/moments.js';
 import {
   agentLevels,
@@ -74,7 +75,8 @@ export async function resolvePoint(reached: Reached, history: string, until: Mom
 }
 
 export function revisionPoint(until: Exclude<Moment, { kind: 'time' }>): Point {
-  return { target: until.kind === 'end' ? 'end' : { revision: until.revision, index: 0 } };
+  if (until.kind === 'end') return { target: 'end' };
+  return { target: parseLogPosition(until.typed) ?? { revision: until.revision, index: 0 } };
 }
 
 /** Takes the median, which ignores one member that lagged or whose clock was wrong at that time. */

@@ -109,6 +109,7 @@ export async function locateInBucket(
     });
   return {
     ...{ name, bytes: sizeBytes, sha256 },
+    listing: { snapshots, destination, open },
     title: `Download and decrypt ${sizeText(sizeBytes)}`,
     async *read(signal) {
       try {

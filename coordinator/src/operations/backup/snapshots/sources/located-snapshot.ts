@@ -6,6 +6,7 @@ import { refusals } from '../../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../../base/context.js';
 import { Failure } from '../../../../base/failure.js';
 import { byPercent } from '../../../../base/progress.js';
+import type { BucketSnapshots } from './bucket-snapshots.js';
 
 /** A snapshot that must be downloaded or decrypted before it can be read. */
 export interface LocatedSnapshot {
@@ -16,6 +17,8 @@ export interface LocatedSnapshot {
   /** The size of the plaintext. Without `sha256`, this is an upper bound. */
   readonly bytes: number;
   readonly sha256: string | undefined;
+  /** Set if the snapshot is in the bucket. */
+  readonly listing?: BucketSnapshots;
   /** Streams the plaintext. */
   read(signal: AbortSignal): AsyncIterable<Uint8Array>;
   /** Returns the Failure for plaintext that does not match `bytes` and `sha256`. */

@@ -24,6 +24,8 @@ interface SnapshotArgument {
   readonly name: string;
   /** The checksum, if it is known without reading the snapshot. */
   readonly sha256: string | undefined;
+  /** Set if the snapshot is in the bucket. */
+  readonly listing?: LocatedSnapshot['listing'];
   /** Downloads and decrypts the snapshot if necessary. The path is valid only until `use` returns. */
   withFile<T>(use: (path: string) => Promise<T>): Promise<T>;
 }
@@ -41,8 +43,8 @@ export async function withSnapshotArgument<T>(
   const { argument } = request;
   const useLocated = (located: LocatedSnapshot) => {
     pinArgument(argument, located.name);
-    const { name, sha256 } = located;
-    return use({ name, sha256, withFile: (read) => withPlaintext(context, located, read) });
+    const { name, sha256, listing } = located;
+    return use({ name, sha256, listing, withFile: (read) => withPlaintext(context, located, read) });
   };
   const nodes = cluster.nodeAddresses.map(({ name }) => name);
   const exists = (await linuxFiles.stat(argument)).kind !== 'missing';

@@ -1,0 +1,36 @@
+/** Turns `--until end` into a position in the hosts' log, which means the same state after further writes. */
+import type { LogPosition } from '../../../base/log-position.js';
+import type { Reached } from '../../../cluster/link/connect.js';
+import type { Cluster } from '../../../cluster/record/open-cluster.js';
+import { hostRanges, selectRanges } from './from-hosts.js';
+import { newestRevision, rangesToTry } from './plan/windows.js';
+import { currentHistory, queryMsMax } from './resolve-point.js';
+
+/**
+ * Returns undefined unless a member is serving and its archive is up to date. The log of a member that has stopped can
+ * extend beyond its last sample, so only a replay finds that end.
+ */
+export async function fixedEnd(
+  cluster: Cluster,
+  reached: Reached,
+  argument: string | undefined,
+): Promise<{ position: LogPosition; atMs: number; problems: string[] } | undefined> {
+  const history = await currentHistory(cluster);
+  const startMs = Date.now();
+  const { ranges: all, problems } = await hostRanges(reached);
+  const ranges = await selectRanges(cluster, all, history, argument);
+  const best = rangesToTry(ranges, { target: 'end' }).find(
+    ({ until, link: { clock } }) =>
+      until.revision >= newestRevision(ranges) &&
+      Date.parse(until.at) >= startMs + clock.offsetMs - clock.uncertainMs,
+  );
+  if (best === undefined) return undefined;
+  const { link } = best;
+  const atMs = Date.parse(best.until.at);
+  // The replay reports an agent that fails.
+  const found = await link
+    .call('history.resolve', { history: best.history, atMs }, queryMsMax)
+    .catch(() => undefined);
+  if (found?.kind !== 'resolved') return undefined;
+  return { position: { revision: found.sample.revision, index: found.sample.minIndex }, atMs, problems };
+}
