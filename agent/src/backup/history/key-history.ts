@@ -1,5 +1,5 @@
 /** Answers requests for the key history, and connects the log archive to the snapshot schedule. */
-import { replayObjection } from '@etcd-agent/etcd';
+import { effectiveQuota, replayObjection } from '@etcd-agent/etcd';
 import { describeResult, type Priority } from '@etcd-agent/platform';
 import {
   type AgentMethods,
@@ -166,7 +166,9 @@ export class KeyHistory implements LogArchive {
       const log = uploaded
         ? { ...uploaded, file: partialPath(store.uploadDir, uploaded.sha256) }
         : { logDir: store.logDir };
-      const { path, revision } = await this.run('replay', { options, base, log, target }, signal).finally(
+      const quotaBytes = effectiveQuota((await this.spec()).etcd);
+      const job = { options: { ...options, quotaBytes }, base, log, target };
+      const { path, revision } = await this.run('replay', job, signal).finally(
         () => 'file' in log && this.host.files.remove(log.file),
       );
       const name = `replayed-rev${revision}-${this.host.chance.uuid().slice(0, 8)}.snapshot.db`;

@@ -149,6 +149,12 @@ export class Follower {
     return this.path;
   }
 
+  /** No entry may be appended afterward. */
+  async sizeBytes(): Promise<number> {
+    await this.save();
+    return this.gauge('etcd_mvcc_db_total_size_in_bytes');
+  }
+
   /** Waits for the compactions, which etcd runs in the background. No entry may be appended afterward. */
   async compacted(): Promise<{ revision: number; sizeBytes: number; usedBytes: number }> {
     await this.save();
@@ -165,7 +171,7 @@ export class Follower {
     }
     return {
       revision,
-      sizeBytes: await this.gauge('etcd_mvcc_db_total_size_in_bytes'),
+      sizeBytes: await this.sizeBytes(),
       usedBytes: await this.gauge('etcd_mvcc_db_total_size_in_use_in_bytes'),
     };
   }

@@ -22,6 +22,8 @@ const freeShareMin = 0.05;
 export interface ReplayOptions extends FollowerOptions {
   /** The replay fails before the free disk space falls below this. */
   readonly reserveBytes: number;
+  /** Set if the result may be restored. It is then defragmented if it takes more than half of this quota. */
+  readonly quotaBytes?: number;
 }
 
 /** Returns the path of the resulting database, which is in the scratch directory. */
@@ -35,8 +37,7 @@ export async function replay(
   const follower = await Follower.start(options, base.file);
   try {
     const revision = await feed(follower, base.index, withinResources(options, segments), target);
-    // A scheduled test discards its result.
-    const shrinks = options.launcher.priority !== 'low' && (await canShrink(options, follower, base.file));
+    const shrinks = await shouldShrink(options, follower, base.file);
     const path = await follower.finish();
     if (shrinks) await defragment(options, path);
     return { path, revision };
@@ -65,11 +66,12 @@ export async function* readUploadedSegments(path: string, history: string): Asyn
   }
 }
 
-async function canShrink(
-  { directory, reserveBytes }: ReplayOptions,
+async function shouldShrink(
+  { directory, reserveBytes, quotaBytes }: ReplayOptions,
   follower: Follower,
   baseFile: string,
 ): Promise<boolean> {
+  if (quotaBytes === undefined || (await follower.sizeBytes()) <= quotaBytes / 2) return false;
   const base = await readCompaction((offset, length) => linuxFiles.readRange(baseFile, offset, length));
   const { revision, sizeBytes, usedBytes } = await follower.compacted();
   // A large result is better than none, and the plan of a restore compares it with the quota.
