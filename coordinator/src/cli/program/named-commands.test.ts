@@ -74,6 +74,7 @@ const rerunBy: Readonly<Record<string, readonly string[]>> = {
   '--allow-downtime': ['adopt take', 'adopt undo'],
   '--confirm': ['recover', 'restore'],
   '--dry-run': ['migrate'],
+  '--exact': ['restore undo'],
   '--overwrite': ['data restore'],
   '--recovery-file': ['apply'],
   '--remove': ['apply'],

@@ -16,7 +16,7 @@ import {
 
 export type NewEntry = Pick<BoltEntry, 'key' | 'value'>;
 
-export interface Patch {
+interface Patch {
   readonly offset: number;
   readonly data: Uint8Array;
 }
