@@ -8,6 +8,7 @@ export class PatroniPair {
   readonly configFile: string;
   /** The number of committed rows. */
   rows = 0;
+  private isSynchronous = false;
 
   constructor(
     readonly scope: string,
@@ -20,6 +21,7 @@ export class PatroniPair {
 
   /** `settings` extends the dynamic configuration. The long timeouts outlast a restore on a busy machine. */
   async start(etcdSettings: string, settings: object): Promise<void> {
+    this.isSynchronous = 'synchronous_mode' in settings;
     const postgresql = { use_pg_rewind: true };
     const dcs = { ttl: 300, loop_wait: 2, retry_timeout: 120, postgresql, ...settings };
     await this.startOn(this.primary, etcdSettings, dcs);
@@ -41,10 +43,7 @@ export class PatroniPair {
 
   /** Waits until `primary` holds the leader key and accepts writes. */
   async waitForPrimary(): Promise<void> {
-    await this.waitFor(this.primary, 'the leader key', async () => {
-      const request = `exec 3<>/dev/tcp/127.0.0.1/${this.apiPort}; printf 'GET /leader HTTP/1.0\\r\\n\\r\\n' >&3; cat <&3`;
-      return (await this.primary.run('bash', '-c', request)).stdout.includes(' 200 OK');
-    });
+    await this.waitForRole(this.primary, 'leader');
     await this.waitForResult(this.primary, 'select pg_is_in_recovery()', 'f');
   }
 
@@ -87,6 +86,15 @@ export class PatroniPair {
     const streaming = "select count(*) from pg_stat_replication where state = 'streaming'";
     await this.waitForResult(this.primary, streaming, '1');
     await this.waitForResult(this.replica, 'select count(*) from t', String(this.rows));
+    // Patroni 3.0 blocks commits forever if a standby disconnects before the sync key names it.
+    if (this.isSynchronous) await this.waitForRole(this.replica, 'sync');
+  }
+
+  private waitForRole(host: Host, role: 'leader' | 'sync'): Promise<void> {
+    const request = `exec 3<>/dev/tcp/127.0.0.1/${this.apiPort}; printf 'GET /${role} HTTP/1.0\\r\\n\\r\\n' >&3; cat <&3`;
+    return this.waitFor(host, `the ${role} key`, async () =>
+      (await host.run('bash', '-c', request)).stdout.includes(' 200 OK'),
+    );
   }
 
   private async waitFor(host: Host, what: string, isDone: () => Promise<boolean>): Promise<void> {
