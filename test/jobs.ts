@@ -52,6 +52,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/hosts/etcd-install.test.ts': 120,
   'test/hosts/fetch-timer.test.ts': 70,
   'test/hosts/habits.test.ts': 220,
+  'test/hosts/expired-certificates.test.ts': 210,
   'test/hosts/healing.test.ts': 420,
   'test/hosts/lost-coordinator.test.ts': 210,
   'test/hosts/names.test.ts': 230,

@@ -17,7 +17,7 @@ interface Status {
 }
 
 const page = readFileSync(join(checkout, 'docs/guides/lost-coordinator.md'), 'utf8');
-const section = page.split('## Without an export')[1]!;
+const section = page.split('## Without an export')[1]!.split('\n## ')[0]!;
 const documented = [...section.matchAll(/^ {4}(\S.*)$/gm)].map(([, line]) => line!);
 
 await hostSuite(() => {}, adoptAgain, { equip: () => ({ layers: [], checkout: 'no' }) });

@@ -51,6 +51,9 @@ const tried = new Set([
   'install --replace-coordinator --package etcd-agent_*.deb',
   'adopt take',
   'adopt finish',
+  // test/hosts/expired-certificates.test.ts.
+  'apply -f cluster.adopted.yaml --converge',
+  'certs client NAME',
   // test/integration/data-restore.test.ts and point-in-time.test.ts.
   'data log /app/',
   'data restore /app/ --deleted 71-90 --dry-run --keys',

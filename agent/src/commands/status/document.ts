@@ -91,6 +91,9 @@ function coordinatorSteps(
   const hasUse = (use: string) => expiring.some(({ name }) => certificateUse(name) === use);
   return [
     ...(hasUse('current') ? ['coordinator certs renew'] : []),
+    ...(expiring.some(({ status }) => status === 'expired')
+      ? ["if the coordinator's state is lost: follow docs/guides/lost-coordinator.md#expired-certificates"]
+      : []),
     ...(hasUse('loaded') ? ['coordinator restart --pending'] : []),
     ...(cluster !== null && cluster.health !== 'healthy' ? ['coordinator status'] : []),
     ...(isWaiting && identity !== undefined ? [`coordinator explain ${identity.node}`] : []),

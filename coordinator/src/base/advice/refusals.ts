@@ -32,7 +32,10 @@ export const importExport =
   'import a state export into a new directory: coordinator --state NEWDIR state import FILE';
 
 export const ifNoExport =
-  'if you have no export, adopt the running cluster again: follow docs/guides/lost-coordinator.md';
+  'if you have no export, adopt the cluster again, even if its certificates have expired: follow docs/guides/lost-coordinator.md';
+
+export const ifExpiredWithoutState =
+  "if the certificates have expired and the cluster's state directory is lost: follow docs/guides/lost-coordinator.md#expired-certificates";
 
 export const refusals = {
   takeRemaining: () => ({

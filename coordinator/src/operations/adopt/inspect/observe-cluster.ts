@@ -2,7 +2,7 @@
 import { type Alarm, EtcdError, isAtLeast, memberIdFromUint64, parseEtcdVersion } from '@etcd-agent/etcd';
 import { splitCertificates } from '@etcd-agent/pki';
 import { probeAnonymous } from '@etcd-agent/platform';
-import { refusals } from '../../../base/advice/refusals.js';
+import { ifExpiredWithoutState, refusals } from '../../../base/advice/refusals.js';
 import { Failure, type Remedy } from '../../../base/failure.js';
 import { getForeign, openForeign, readV2Store } from '../connect/client.js';
 import { endpointOf, type ForeignConnection } from '../connect/connection.js';
@@ -104,14 +104,17 @@ function chooseCluster(given: readonly EndpointFacts[]): Pick<ClusterFacts, 'clu
       next: 'start the stopped members, or pass the certificate of an etcd user with --cert FILE --key FILE',
     });
   if (has('permissionDenied')) throw new Failure({ exit: 'identity', what, where, ...inspectDeniedAdvice() });
-  if (has('tls')) throw new Failure({ exit: 'identity', what, where, ...refusals.inspectTlsFails() });
+  if (has('tls')) {
+    const { cause, next } = refusals.inspectTlsFails();
+    throw new Failure({ exit: 'identity', what, where, cause, next: `${next}\n${ifExpiredWithoutState}` });
+  }
   throw new Failure({
     exit: 'unreachable',
     what,
     where,
     cause:
       'etcd is down, the URL is not the client URL of a voter, or the port requires TLS or a client certificate',
-    next: 'check the same options with: etcdctl member list',
+    next: `check the same options with: etcdctl member list\n${ifExpiredWithoutState}`,
   });
 }
 
