@@ -69,7 +69,7 @@ const tried = new Set([
   'rebuild',
   'topology > cluster.yaml',
   'install --package etcd-agent_*.deb',
-  'restore s3:latest --recovery-file recovery.txt',
+  'rebuild --recovery-file recovery.txt',
   // Also needs ssh: test/hosts/readme.test.ts.
   'apply -f cluster.yaml --converge --package etcd-agent_*.deb',
 ]);

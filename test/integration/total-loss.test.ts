@@ -35,7 +35,7 @@ import {
 import { startS3Front } from '../support/s3-front.js';
 import { credentialsText, s3Missing, startS3Server } from '../support/s3-server.js';
 
-const procedure = /^# Rebuild a lost cluster$(.*?)^#/ms.exec(
+const procedure = /^## Rebuild in stages$(.*?)^#/ms.exec(
   readFileSync(join(import.meta.dirname, '../../docs/guides/lost-cluster.md'), 'utf8'),
 )![1]!;
 const confirmed = ['--yes', '--confirm', 'test'];
@@ -290,7 +290,7 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
         ),
       );
       const restored = await next(0, ...confirmed);
-      expect(restored.stderr).toContain('restore the snapshot on each node');
+      expect(restored.stderr).toContain('which no archived log continues');
       expect(restored.stderr).not.toMatch(/previous data is kept|restore undo/);
       await untilHealthy(fresh);
       const { clusterId } = await expectBootstrapped(fresh, restored);

@@ -8,7 +8,7 @@ const users = {
   kubernetes: /kube-apiserver/,
   userland: /glibc/,
   legacy: /migrate/,
-  s3: /s3-|remote-snapshots|total-loss|former-format/,
+  s3: /s3-|remote-snapshots|total-loss|lost-cluster|former-format/,
   browser: /\/page/,
   prometheus: /prometheus/,
 };

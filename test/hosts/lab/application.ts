@@ -106,6 +106,10 @@ export class Application {
     return expectedKeys.filter((key) => !storedKeys.has(key));
   }
 
+  acknowledgedAt(key: string): number {
+    return this.acknowledged.get(key)!;
+  }
+
   acknowledgedBefore(epochMs: number): string[] {
     return [...this.acknowledged].flatMap(([key, atMs]) => (atMs < epochMs ? [key] : []));
   }

@@ -26,11 +26,16 @@ export async function equipOperator(lab: Lab, first: Host): Promise<void> {
   }
 }
 
-/** Runs a block in a terminal, answers one prompt with y, checks the exit code and returns the output. */
-export async function replay(host: Host, block: string, exitCode = 0): Promise<string> {
+/** Runs a block in a terminal, answers one prompt, checks the exit code and returns the output. */
+export async function replay(
+  host: Host,
+  block: string,
+  exitCode = 0,
+  { answer = 'y', timeoutMs = blockMsMax } = {},
+): Promise<string> {
   host.write('/root/block.sh', `cd /root\nset -e -o pipefail\n${block}`);
   const output = await host.runWith(
-    { input: 'y\n', timeoutMs: blockMsMax },
+    { input: `${answer}\n`, timeoutMs },
     'script',
     '-qefc',
     'bash /root/block.sh',

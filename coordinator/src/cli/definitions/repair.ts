@@ -1,7 +1,32 @@
 /** The commands that control automatic repair, replace members and recover a cluster. */
 import { command, parent, subcommand } from './define.js';
-import { argument, flag, joined, list, parsed, text } from './parameters.js';
-import { confirm, dryRun, duration, startTimeout, timeout, yes, yesWithConfirm } from './shared-options.js';
+import { argument, flag, joined, list, namesOfGiven, parsed, text } from './parameters.js';
+import { packageHelp, sshOptions } from './setup.js';
+import {
+  bucketOptions,
+  confirm,
+  dryRun,
+  duration,
+  startTimeout,
+  timeout,
+  until,
+  yes,
+  yesWithConfirm,
+} from './shared-options.js';
+
+const fromBackup = {
+  ...bucketOptions,
+  packages: list('--package <files...>', packageHelp),
+  file: text('-f, --file <file>', 'topology of the new hosts (default: that of the lost cluster)'),
+  from: text(
+    '--from <snapshot>',
+    'start from the snapshot s3:NAME, and follow its history (default: s3:latest)',
+  ),
+  until,
+  exact: flag('--exact', "restore Patroni's keys unchanged, instead of paused and without a leader key"),
+  ...sshOptions(),
+  timeoutMs: startTimeout,
+};
 
 export const repairCommands = {
   heal: parent({ group: 'Repair', summary: 'show, pause and resume automatic repair' }),
@@ -84,12 +109,21 @@ export const repairCommands = {
   }),
   rebuild: command({
     group: 'Repair',
-    summary: 'forget the hosts of a completely lost cluster, to restore it on new hosts',
+    summary: 'restore a completely lost cluster on new hosts from its S3 backups',
     options: {
+      ...fromBackup,
+      // Environment variables alone never turn a plain `rebuild` into a restore.
+      backupOptions: namesOfGiven(...Object.values(fromBackup)),
       dryRun: dryRun('print the plan without making changes'),
       yes: flag('-y, --yes', 'do not prompt; requires --confirm'),
       confirm: text('--confirm <name>', 'the cluster name, to confirm without a prompt'),
     },
-    examples: ['rebuild --dry-run', 'rebuild --yes --confirm prod'],
+    details: `
+With --recovery-file, this installs the agents and restores the newest data. To resume, run the same command again.
+With no options other than --dry-run, --yes and --confirm, it only forgets the lost hosts and prints the remaining steps.`,
+    examples: [
+      'rebuild --recovery-file recovery.txt --credentials-file s3.ini --package FILE',
+      'rebuild --yes --confirm prod',
+    ],
   }),
 };

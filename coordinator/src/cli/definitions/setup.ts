@@ -6,10 +6,10 @@ import { canaryOptions, dryRun, duration, timeout, wholeNumber, yes } from './sh
 /** Gives an operator time to deliver a join token manually, while limiting the risk from a forgotten token file. */
 const tokenMsDefault = 24 * 60 * 60 * 1000;
 
-const packageHelp =
+export const packageHelp =
   'etcd-agent .deb or .rpm file; if several are given, each host gets the newest one that fits';
 
-function sshOptions(wrap: <Value>(option: Parameter<Value>) => Parameter<Value> = (option) => option) {
+export function sshOptions(wrap: <Value>(option: Parameter<Value>) => Parameter<Value> = (option) => option) {
   const hostCount = (value: string) => Math.max(1, wholeNumber(value));
   return {
     user: wrap(text('--user <name>', 'ssh user; must be root or have passwordless sudo')),

@@ -1,5 +1,7 @@
 /** The member table, and endpoint health in the format of etcdctl. */
 import { sizeText } from '@etcd-agent/protocol';
+import type { ExitName } from '../../base/failure.js';
+import type { MemberState } from '../../cluster/members/plan/member-states.js';
 import type { EndpointView } from '../../cluster/members/probe-members.js';
 import type { MemberRow } from '../../cluster/status/members.js';
 import { table } from './table.js';
@@ -50,4 +52,11 @@ export function goDuration(ms: number): string {
   const minutes = Math.floor(nanoseconds / 60e9);
   const seconds = String(Number(((nanoseconds - minutes * 60e9) / 1e9).toFixed(9)));
   return minutes === 0 ? `${seconds}s` : `${minutes}m${seconds}s`;
+}
+
+export function healthExit(members: readonly MemberState[]): ExitName {
+  if (members.every(({ healthy }) => healthy)) return 'ok';
+  if (members.some(({ healthy, commits }) => healthy || commits)) return 'degraded';
+  // If no member responds, the cluster may be healthy and only unreachable from this host.
+  return members.some(({ answers }) => answers) ? 'noQuorum' : 'unreachable';
 }

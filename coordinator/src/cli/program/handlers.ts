@@ -51,7 +51,10 @@ export const handlers: {
     (await import('../commands/change/member-move-leader.js')).memberMoveLeader,
   'node accept-disk': async () => (await import('../commands/upkeep/heal.js')).acceptDisk,
   recover: async () => (await import('../commands/recovery/recover.js')).recover,
-  rebuild: async () => (await import('../commands/recovery/rebuild.js')).rebuild,
+  rebuild: async ({ backupOptions }) =>
+    backupOptions.length > 0
+      ? (await import('../commands/recovery/rebuild-from-backup.js')).rebuildFromBackup
+      : (await import('../commands/recovery/rebuild.js')).rebuild,
   'snapshot save': async () => (await import('../commands/backup/snapshot-save.js')).snapshotSave,
   'snapshot fetch': async () => (await import('../commands/backup/snapshot-fetch.js')).snapshotFetch,
   'snapshot upload': async () => (await import('../commands/backup/snapshot-upload.js')).snapshotUpload,

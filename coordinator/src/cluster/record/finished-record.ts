@@ -1,6 +1,6 @@
 /** Loads the record of a bootstrapped cluster, or of a lost cluster that is waiting for a restore. */
 
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { coordinator, storedCommand } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
@@ -76,8 +76,8 @@ export async function readLostCluster(state: StateDir): Promise<ClusterRecord | 
  */
 export function readEditedTopology(file: string, stateDir: string): TopologyReading {
   if (!existsSync(join(stateDir, lostRecordFile))) return readTopology(file);
-  return readTopology(file, (name, path) => {
+  return readTopology(file, (name) => {
     const stored = join(stateDir, 'cfssl', storedName(name));
-    return !existsSync(path) && existsSync(stored) ? stored : path;
+    return existsSync(stored) ? readFileSync(stored, 'utf8') : undefined;
   });
 }

@@ -3,6 +3,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { decodeCertificateFile, PkiError } from '@etcd-agent/pki';
 import type { Remedy } from '../../base/failure.js';
 import { Failure } from '../../base/failure.js';
+import { readPipeOnce } from './read-once.js';
 
 /** Large enough for a distribution's whole CA bundle. */
 const fileBytesMax = 512 * 1024;
@@ -36,7 +37,7 @@ export async function readSmallFile(path: string, kind: string): Promise<Buffer>
   };
   const status = await stat(path).catch(rethrow);
   if (status.isCharacterDevice() || status.size > fileBytesMax) throw unusable('it is not a small text file');
-  return readFile(path).catch(rethrow);
+  return readPipeOnce(path, () => readFile(path)).catch(rethrow);
 }
 
 export function namedFileUnusableAdvice(): Remedy {

@@ -13,17 +13,16 @@ import { initBackup } from '../backup/bucket/init-backup.js';
 import { applyChange } from '../change/apply/apply-change.js';
 import { readdressChange, readdressMsMax } from '../change/readdress/readdress-change.js';
 import { resumeChange } from '../recovery/from-snapshot/resume-change.js';
-import type { RunOptions } from '../runner/change.js';
 import { resultOfChange, runChange } from '../runner/run-change.js';
-import type { StageGuard } from '../runner/run-stages.js';
+import { guarded, type StageGuard } from '../runner/run-stages.js';
 import type { Observed } from '../setup/bootstrap/observe-and-plan.js';
 import { bootstrap } from '../setup/bootstrap/run.js';
 import { initState } from '../setup/init-state.js';
 import { installAgentsChange } from '../setup/install-agent/install-agents.js';
 import { applyEffects, bootstrapEffects, installEffects, upgradeEffects } from './plan/effects.js';
-import type { ConvergeStage } from './plan/plan-stages.js';
+import type { ConvergeStage, PlannedApply } from './plan/plan-stages.js';
 import { upgradeOf } from './preview-upgrade.js';
-import type { ConvergeRequest } from './request.js';
+import type { ConvergeRequest, SshAccess } from './request.js';
 
 /** How long to wait for new members to become healthy. A joining member must first receive the whole database. */
 const healthyMsMax = 5 * 60_000;
@@ -35,10 +34,6 @@ export async function executeStage(
   guard: StageGuard,
 ): Promise<void> {
   const { file, reading, resume } = request;
-  const guarded = <O, P>(effects: (plan: P, observed: O) => readonly string[]): RunOptions<O, P> => ({
-    yes: true,
-    stage: { approve: (plan, observed) => guard.approve(effects(plan, observed)), onStep: guard.onStep },
-  });
   if (stage.name !== 'init') await rememberConvergeFile(context.stateDir, file);
   switch (stage.name) {
     case 'init':
@@ -56,54 +51,64 @@ export async function executeStage(
     case 'install':
       return installAgents(context, request, stage.nodes, guard);
     case 'apply':
-    case 'add-nodes': {
-      const change = applyChange(context, stage.apply.request, async () => stage.apply.reading, resume);
-      const published = resultOfChange(await runChange(context, change, guarded(applyEffects)));
-      // A joining node receives its first spec from `bootstrap`.
-      const missed = published?.missed.filter(
-        ({ nodeAddress }) => !published.record.replaces.some(({ node }) => node === nodeAddress.name),
-      );
-      if (missed !== undefined && missed.length > 0) throw combineNodeFailures(missed);
-      return;
-    }
+    case 'add-nodes':
+      return applyTopology(context, stage.apply, resume, guard);
     case 'readdress':
       if (stage.isResumed)
         await runChange(
           context,
           resumeChange(context, loggedActions.restore, readdressMsMax),
-          guarded(() => []),
+          guarded(guard, () => []),
         );
       else
         await runChange(
           context,
           readdressChange(context, { reading, resume, timeoutMs: readdressMsMax }),
-          guarded(({ steps }) => steps),
+          guarded(guard, ({ steps }) => steps),
         );
       return;
     case 'upgrade':
       await runChange(
         context,
         upgradeOf(context, request),
-        guarded((plan, { target }) => upgradeEffects(plan, target)),
+        guarded(guard, (plan, { target }) => upgradeEffects(plan, target)),
       );
       return;
-    case 'bootstrap': {
-      const outcome = await bootstrap(context, {
-        reset: false,
-        timeoutMs: healthyMsMax,
-        ...guarded<Observed, unknown>((_, { cluster, record, reset }) =>
-          bootstrapEffects(wantedNodes(cluster.nodeAddresses, record), {
-            leaving: record?.leaving ?? [],
-            isReset: reset,
-          }),
-        ),
-      });
-      const { findings, notes } = resultOfChange(outcome);
-      for (const { node, check, message } of findings)
-        context.terminal.show(`warning: ${node} ${check}: ${message}`);
-      for (const note of notes) context.terminal.show(note);
-    }
+    case 'bootstrap':
+      return bootstrapNodes(context, guard);
   }
+}
+
+export async function applyTopology(
+  context: CommandContext,
+  { request, reading }: PlannedApply,
+  resume: string,
+  guard: StageGuard,
+): Promise<void> {
+  const change = applyChange(context, request, async () => reading, resume);
+  const published = resultOfChange(await runChange(context, change, guarded(guard, applyEffects)));
+  // A joining node receives its first spec from `bootstrap`.
+  const missed = published?.missed.filter(
+    ({ nodeAddress }) => !published.record.replaces.some(({ node }) => node === nodeAddress.name),
+  );
+  if (missed !== undefined && missed.length > 0) throw combineNodeFailures(missed);
+}
+
+export async function bootstrapNodes(context: CommandContext, guard: StageGuard): Promise<void> {
+  const outcome = await bootstrap(context, {
+    reset: false,
+    timeoutMs: healthyMsMax,
+    ...guarded<Observed, unknown>(guard, (_, { cluster, record, reset }) =>
+      bootstrapEffects(wantedNodes(cluster.nodeAddresses, record), {
+        leaving: record?.leaving ?? [],
+        isReset: reset,
+      }),
+    ),
+  });
+  const { findings, notes } = resultOfChange(outcome);
+  for (const { node, check, message } of findings)
+    context.terminal.show(`warning: ${node} ${check}: ${message}`);
+  for (const note of notes) context.terminal.show(note);
 }
 
 function refuseEditedFile({ file, reading }: ConvergeRequest, stateDir: string): void {
@@ -115,9 +120,9 @@ function refuseEditedFile({ file, reading }: ConvergeRequest, stateDir: string):
     });
 }
 
-async function installAgents(
+export async function installAgents(
   context: CommandContext,
-  { targets, packages, settings, parallel, resume }: ConvergeRequest,
+  { targets, packages, settings, parallel, resume }: SshAccess & Pick<ConvergeRequest, 'targets'>,
   nodes: readonly string[],
   { approve, onStep }: StageGuard,
 ): Promise<void> {

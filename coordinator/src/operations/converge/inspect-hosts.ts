@@ -11,9 +11,14 @@ import type { Target } from '../setup/install-agent/context.js';
 import { desiredStateFor } from '../setup/install-agent/desired-state.js';
 import { hostFailure, probeHost } from '../setup/install-agent/install-host.js';
 import { type HostWork, planHost } from './plan/plan-host.js';
-import type { ConvergeRequest } from './request.js';
+import type { SshAccess } from './request.js';
 
 const connectMsMax = 2_000;
+
+interface HostsRequest extends SshAccess {
+  readonly file: string | undefined;
+  readonly reading: Pick<Cluster, 'topology'>;
+}
 
 export interface Stored {
   readonly cluster: Cluster;
@@ -23,7 +28,7 @@ export interface Stored {
 /** Returns the work for each host that needs ssh. Throws a Failure that lists every host that cannot be used. */
 export async function inspectHosts(
   { progress, cancellation }: CommandContext,
-  request: ConvergeRequest,
+  request: HostsRequest,
   targets: readonly Target[],
   stored: Stored | undefined,
 ): Promise<HostWork[]> {
@@ -47,7 +52,7 @@ export async function inspectHosts(
 
 async function inspectHost(
   target: Target,
-  { file, packages, settings, reading: { topology } }: ConvergeRequest,
+  { file, packages, settings, reading: { topology } }: HostsRequest,
   stored: Stored | undefined,
   signal: AbortSignal,
 ): Promise<HostWork | undefined> {

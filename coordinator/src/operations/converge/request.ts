@@ -5,23 +5,27 @@ import type { Target } from '../setup/install-agent/context.js';
 import type { LocalPackage } from '../setup/install-agent/plan/plan.js';
 import type { SshSettings } from '../setup/install-agent/ssh.js';
 
-export interface ConvergeRequest {
+/** The options for installing agents over ssh. */
+export interface SshAccess {
+  /** The agent packages. If empty, the hosts keep the agent that they already have. */
+  readonly packages: readonly LocalPackage[];
+  readonly settings: SshSettings;
+  readonly parallel: number;
+  /** The command that resumes an interrupted run. */
+  readonly resume: string;
+}
+
+export interface ConvergeRequest extends SshAccess {
   readonly file: string;
   readonly reading: TopologyReading;
   readonly remove: readonly string[];
   readonly disconnectClients: boolean;
   readonly canary: Canary | undefined;
-  /** The agent packages. If empty, the hosts keep the agent that they already have. */
-  readonly packages: readonly LocalPackage[];
   /** Where to write the recovery file if the state has no backup key yet. */
   readonly recoveryFile: string | undefined;
   /** Every node in the file, with its ssh destination. */
   readonly targets: readonly Target[];
-  readonly settings: SshSettings;
-  readonly parallel: number;
   /** Where an etcd upgrade saves its snapshot. */
   readonly snapshotDirectory: string;
   readonly dryRun: boolean;
-  /** The command that resumes an interrupted run. */
-  readonly resume: string;
 }

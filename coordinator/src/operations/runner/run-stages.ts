@@ -36,6 +36,8 @@ export interface StagedChange<S extends Stage, P extends StagedPlan<S>> {
   /** Observes the cluster, validates the whole request and picks the stages. */
   plan(): Promise<P>;
   preview(plan: P): string;
+  /** Runs between the confirmation and the first stage. Throws Failure if the plan is outdated. */
+  recheck?(plan: P): Promise<void>;
   execute(stage: S, guard: StageGuard): Promise<void>;
 }
 
@@ -73,6 +75,7 @@ export async function runStages<S extends Stage, P extends StagedPlan<S>>(
   const confirm = async () =>
     isConfirmed(plan.confirmation, options) || (await promptFor(plan.confirmation, context.terminal));
   if (!(await confirm().catch(refused))) throw declined();
+  await change.recheck?.(plan).catch(refused);
   for (const stage of plan.stages) {
     try {
       if (context.cancellation.requested) throw new Failure({ exit: 'interrupted', what: 'interrupted' });
@@ -89,6 +92,17 @@ export async function runStages<S extends Stage, P extends StagedPlan<S>>(
     }
   }
   return { kind: 'done', ...progress() };
+}
+
+/** Options that run a change as a stage. `effects` lists the dangerous actions in its plan. */
+export function guarded<O, P>(
+  guard: StageGuard,
+  effects: (plan: P, observed: O) => readonly string[],
+): RunOptions<O, P> {
+  return {
+    yes: true,
+    stage: { approve: (plan, observed) => guard.approve(effects(plan, observed)), onStep: guard.onStep },
+  };
 }
 
 /** Options for a dry run that is part of planning the stages. */

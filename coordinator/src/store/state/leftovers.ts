@@ -12,7 +12,7 @@ const unfinishedName =
  * earlier `init` moved aside. Other dotfiles do not match.
  */
 const besideName =
-  /^(lock\.\d+|\.lock\.[0-9a-f]+\.lock-tmp|\.(cluster\.yaml|commit\.json|bootstrap.*\.json)\.\d+\.[0-9a-f]+\.etcd-agent-tmp|unfinished-.*)$/;
+  /^(lock\.\d+|\.lock\.[0-9a-f]+\.lock-tmp|\.(cluster\.yaml|[\w.-]+\.jsonl?)\.\d+\.[0-9a-f]+\.etcd-agent-tmp|unfinished-.*)$/;
 
 /** Lists the files left by an interrupted `init`. Throws Failure if the directory contains anything else. */
 export async function leftoversIn(path: string): Promise<readonly string[]> {

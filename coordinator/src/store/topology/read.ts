@@ -1,5 +1,5 @@
 /** Reads and validates a topology and the cfssl files it references, reporting all problems together. */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { cipherSuiteProblems } from '@etcd-agent/etcd';
 import {
@@ -32,11 +32,16 @@ export interface TopologyReading {
 
 /**
  * Reads and validates a topology file. If the file is invalid, throws a Failure that lists each problem and its line
- * number. `locate` can substitute the path of a file that the topology references.
+ * number. `storedCopy` can supply the text of a referenced file that does not exist.
  */
-export function readTopology(file: string, locate = (_name: string, path: string) => path): TopologyReading {
+export function readTopology(
+  file: string,
+  storedCopy?: (name: string) => string | undefined,
+): TopologyReading {
   return parseTopology(readText(file), file, (name, kind) => {
-    const path = locate(name, resolve(dirname(file), name));
+    const path = resolve(dirname(file), name);
+    const copy = existsSync(path) ? undefined : storedCopy?.(name);
+    if (copy !== undefined) return copy;
     // A CA file may be in a binary format or include the private key, so decode it and keep only the certificates.
     return kind === 'text' ? readText(path) : decodeCertificateFile(readBytes(path), name).join('');
   });

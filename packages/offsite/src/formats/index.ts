@@ -23,4 +23,4 @@ export {
   statePrefix,
 } from './layout.js';
 export { isOffsiteError, OFFSITE_ERROR_KINDS, OffsiteError, type OffsiteErrorKind } from './offsite-error.js';
-export { formatRecoveryFile, parseRecoveryFile, type Recovery } from './recovery-file.js';
+export { formatRecoveryFile, lastRecoveryText, parseRecoveryFile, type Recovery } from './recovery-file.js';

@@ -17,12 +17,13 @@ export interface Recovery {
   readonly destination?: Destination | undefined;
 }
 
+const title = '# etcd-agent recovery file.';
 const destinationFields = ['endpoint', 'bucket', 'prefix', 'region', 'addressing', 'proxy'] as const;
 
 export function formatRecoveryFile(recovery: Recovery): string {
   const { cluster, destination } = recovery;
   return [
-    '# etcd-agent recovery file. Keep it secret, and store it away from the cluster and the coordinator.',
+    `${title} Keep it secret, and store it away from the cluster and the coordinator.`,
     '# Backups cannot be decrypted without it.',
     '# To decrypt a snapshot manually, run: age --decrypt --identity THIS_FILE --output snapshot.db NAME.db.age',
     '#',
@@ -67,6 +68,11 @@ export function parseRecoveryFile(text: string, fileName: string): Recovery {
   const result = destinationSchema.safeParse({ prefix: '', ...Object.fromEntries(fields), ...ca });
   if (result.success) return { ...recovery, destination: result.data };
   throw invalid(`has a missing or invalid "# ${String(result.error.issues[0]?.path[0])}:" line`);
+}
+
+/** Returns the last of several concatenated recovery files. */
+export function lastRecoveryText(text: string): string {
+  return text.slice(Math.max(0, text.lastIndexOf(title)));
 }
 
 function field(name: string, value: string): string {

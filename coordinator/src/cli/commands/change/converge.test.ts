@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { MemberState } from '../../../cluster/members/plan/member-states.js';
-import { healthExit } from './converge.js';
+import { healthExit } from '../../output/members.js';
 
 const member = (answers: boolean, healthy: boolean): MemberState => ({
   node: 'n0',

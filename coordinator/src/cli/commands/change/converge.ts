@@ -6,7 +6,6 @@ import { nextStep } from '../../../base/advice/next-step.js';
 import { applyCommand, setConvergeFile } from '../../../base/advice/route.js';
 import type { CommandContext } from '../../../base/context.js';
 import { durationText } from '../../../base/durations.js';
-import { type ExitName, Failure } from '../../../base/failure.js';
 import type { View } from '../../../base/view.js';
 import type { MemberState } from '../../../cluster/members/plan/member-states.js';
 import { readEditedTopology } from '../../../cluster/record/finished-record.js';
@@ -27,7 +26,8 @@ import { checkedSshOptions, targetsOf } from '../../../operations/setup/install-
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import type { Options } from '../../definitions/index.js';
-import { showFailure } from '../../output/show-failure.js';
+import { healthExit } from '../../output/members.js';
+import { failedStageView, stageLines, stagesDocument } from '../../output/stages.js';
 import { withRenewal } from '../security/certs.js';
 import { sshWords } from '../setup/install.js';
 import { pkiNotes } from './apply-view.js';
@@ -107,35 +107,22 @@ function convergeView(
   members: readonly MemberState[],
   exitCode: boolean,
 ): View {
-  const { plan, done, kind } = outcome;
+  const { plan, done } = outcome;
   const { file, reading, resume } = subject.request;
   const { name: cluster } = reading.topology;
-  const statusAt = (at: number) =>
-    at < done ? 'done' : kind === 'failed' && at === done ? 'failed' : 'pending';
   const document = {
     kind: 'Converge',
     cluster,
-    outcome: kind,
-    changed: kind === 'planned' ? plan.stages.length > 0 : outcome.hasActed,
-    stages: plan.stages.map(({ name, nodes, steps }, at) => ({ name, status: statusAt(at), nodes, steps })),
+    ...stagesDocument(outcome),
     warnings: warningsOf(plan, subject),
-    error: outcome.kind === 'failed' ? messageOf(outcome.error) : null,
   };
   const keyNotes = plan.stages
     .slice(0, done)
     .flatMap((stage) => (stage.name === 'backup-key' ? safekeepingNotes(stage.recoveryFile) : []));
-  if (outcome.kind === 'failed')
-    return {
-      document,
-      table: document.stages.map(({ name, status }) => `${name}: ${status}`).join('\n'),
-      exit: outcome.error instanceof Failure ? outcome.error.parts.exit : 'failed',
-      notes: [
-        ...keyNotes,
-        showFailure(outcome.error).text.trimEnd(),
-        ...outcome.notes,
-        `to resume: ${resume}`,
-      ],
-    };
+  if (outcome.kind === 'failed') {
+    const view = failedStageView(outcome, resume);
+    return { ...view, document, notes: [...keyNotes, ...view.notes] };
+  }
   if (done < plan.stages.length)
     return {
       document,
@@ -161,20 +148,10 @@ function convergeView(
   };
 }
 
-export function healthExit(members: readonly MemberState[]): ExitName {
-  if (members.every(({ healthy }) => healthy)) return 'ok';
-  if (members.some(({ healthy, commits }) => healthy || commits)) return 'degraded';
-  // If no member responds, the cluster may be healthy and only unreachable from this host.
-  return members.some(({ answers }) => answers) ? 'noQuorum' : 'unreachable';
-}
-
 function stagesText({ stages }: ConvergePlan, { request, stateDir }: Subject): string {
   return [
     `Cluster ${request.reading.topology.name} (state directory ${stateDir}):`,
-    ...stages.flatMap(({ name, steps }, at) => [
-      ` ${at + 1}. ${name}`,
-      ...steps.map((step) => `      ${step}`),
-    ]),
+    ...stageLines(stages),
   ].join('\n');
 }
 
@@ -183,8 +160,4 @@ function warningsOf({ warnings }: ConvergePlan, { request: { reading } }: Subjec
     ...reading.warnings.map(({ where, path, message }) => `warning: ${where}: ${path} ${message}`),
     ...warnings,
   ];
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

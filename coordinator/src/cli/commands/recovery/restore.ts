@@ -206,7 +206,7 @@ export async function resumeRestore(
   };
 }
 
-async function resultView(cluster: Cluster, result: OperationResult): Promise<View> {
+export async function resultView(cluster: Cluster, result: OperationResult): Promise<View> {
   const onNewHosts = await isOnNewHosts(cluster.state, result.operation.id);
   return withQuotaCheck(cluster, result.seen, (seen) =>
     restoredView(cluster, { ...result, seen }, onNewHosts),

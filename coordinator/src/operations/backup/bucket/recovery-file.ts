@@ -1,13 +1,29 @@
 /** Reads and writes the recovery file, which holds the private key and the passphrase of all backups. */
 import { access, constants, lstat, open, readFile, realpath, rm } from 'node:fs/promises';
 import { dirname, resolve, sep } from 'node:path';
-import { formatRecoveryFile, parseRecoveryFile, type Recovery } from '@etcd-agent/offsite/formats';
+import {
+  formatRecoveryFile,
+  lastRecoveryText,
+  parseRecoveryFile,
+  type Recovery,
+} from '@etcd-agent/offsite/formats';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
+import { readPipeOnce } from '../../../cluster/secrets/read-once.js';
 
-export async function readRecoveryFile(file: string): Promise<Recovery> {
+export function readRecoveryFile(file: string): Promise<Recovery> {
+  return readRecovery(file, (text) => text);
+}
+
+/** Also accepts several concatenated recovery files, which a restore needs soon after a key rotation. */
+export function readLastRecovery(file: string): Promise<Recovery> {
+  return readRecovery(file, lastRecoveryText);
+}
+
+async function readRecovery(file: string, select: (text: string) => string): Promise<Recovery> {
   try {
-    return parseRecoveryFile(await readFile(file, 'utf8'), file);
+    const bytes = await readPipeOnce(file, () => readFile(file));
+    return parseRecoveryFile(select(bytes.toString('utf8')), file);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     const what = code === undefined ? message : `cannot read the recovery file ${file} (${code})`;

@@ -80,7 +80,11 @@ export async function replayFromBucket(
   );
 }
 
-async function openSearch(cluster: Cluster, request: UntilRequest, keys: DecryptionKeys): Promise<Search> {
+export async function openSearch(
+  cluster: Cluster,
+  request: UntilRequest,
+  keys: DecryptionKeys,
+): Promise<Search> {
   const { name, snapshots: policy } = cluster.topology;
   const list = (credentialsFile: string | undefined) =>
     listBucket(cluster, { credentialsFile, recorded: keys.destination, limits });
@@ -108,7 +112,7 @@ async function openSearch(cluster: Cluster, request: UntilRequest, keys: Decrypt
 }
 
 /** The format is that of the agent's `readUploadedSegments`. Encryption adds more bytes than the lengths do. */
-function joinedSegments(source: Source, read: ReadSegment): LocatedSnapshot {
+export function joinedSegments(source: Source, read: ReadSegment): LocatedSnapshot {
   const { chain } = source;
   const bytes = chain.reduce((sum, { sizeBytes }) => sum + sizeBytes, 4);
   return {

@@ -71,9 +71,7 @@ export function planStages(facts: ConvergeFacts): ConvergePlan {
   const stages: ConvergeStage[] = [];
   const install = (name: 'update-agents' | 'install', isJoining: boolean) => {
     const work = hosts.filter(({ node, steps }) => steps.length > 0 && joining.includes(node) === isJoining);
-    if (work.length === 0) return;
-    const effects = work.flatMap(({ node, probe, steps }) => installEffects(node, probe, steps));
-    stages.push({ name, nodes: work.map(({ node }) => node), steps: work.map(describeHost), effects });
+    if (work.length > 0) stages.push({ name, ...installStage(work) });
   };
 
   if (lifecycle === 'noState')
@@ -116,7 +114,15 @@ function membersDuringRestarts({ wanted, joining, leaving = [] }: ConvergeFacts)
   return wanted.length - joining.length + leaving.length;
 }
 
-function applyStage(name: 'apply' | 'add-nodes', apply: PlannedApply): ConvergeStage {
+export function installStage(work: readonly HostWork[]): Pick<ConvergeStage, 'nodes' | 'steps' | 'effects'> {
+  return {
+    nodes: work.map(({ node }) => node),
+    steps: work.map(describeHost),
+    effects: work.flatMap(({ node, probe, steps }) => installEffects(node, probe, steps)),
+  };
+}
+
+export function applyStage(name: 'apply' | 'add-nodes', apply: PlannedApply): ConvergeStage {
   const { plan, request } = apply;
   return {
     name,

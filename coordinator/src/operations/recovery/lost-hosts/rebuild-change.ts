@@ -7,6 +7,7 @@ import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusals } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
+import type { Reached } from '../../../cluster/link/connect.js';
 import { viewCluster } from '../../../cluster/members/probe-members.js';
 import { lostRecordFile, readLostCluster } from '../../../cluster/record/finished-record.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
@@ -28,6 +29,7 @@ export interface ObservedLoss {
 
 /** The files that describe the lost hosts or operations on them. */
 const hostFiles = /^(nodes\/|tokens\/|bootstrap.*\.json$|before-adoption\.json$)/;
+const copyPrefix = 'before-rebuild-';
 const answerMsMax = 3_000;
 
 /** The plan is the record of the lost cluster. The result is the path of the copy of the previous state. */
@@ -46,33 +48,20 @@ export function rebuildChange({
         const { state, nodeAddresses } = cluster;
         const [record, lost] = await Promise.all([readClusterRecord(state), readLostCluster(state)]);
         if (record === undefined) return { cluster, record, lost, alive: [] };
-        const [{ links }, { endpoints }] = await Promise.all([
-          scope.agents(cluster, nodeAddresses, true),
-          viewCluster(nodeAddresses, await readAdminCredentials(state), answerMsMax),
-        ]);
-        const alive = [
-          ...links.map(({ nodeAddress }) => nodeAddress.name),
-          ...endpoints.filter(({ status }) => status !== undefined).map(({ name }) => name),
-        ];
-        return { cluster, record, lost, alive: [...new Set(alive)] };
+        const alive = await respondingNodes(cluster, await scope.agents(cluster, nodeAddresses, true));
+        return { cluster, record, lost, alive };
       }),
     plan: lostRecord,
-    outline: ({ clusterId }, { cluster: { topology, nodeAddresses }, record }) => ({
+    outline: ({ clusterId }, { cluster, record }) => ({
       before: { clusterId },
-      steps:
-        record === undefined
-          ? []
-          : [
-              'keep a copy of the state directory',
-              `forget the hosts of ${nodeAddresses.map(({ name }) => name).join(', ')} and revoke their certificates; keep the CAs and the applications' certificates`,
-            ],
+      steps: record === undefined ? [] : forgetSteps(cluster),
       confirmation: {
-        question: `Continue only if every host of ${topology.name} is permanently lost or shut down.`,
-        name: topology.name,
+        question: `Continue only if every host of ${cluster.topology.name} is permanently lost or shut down.`,
+        name: cluster.topology.name,
       },
     }),
     async execute(lost, { cluster: { state }, record }, { id, step }) {
-      const copy = state.file(`before-rebuild-${id.slice(0, 8)}`);
+      const copy = state.file(`${copyPrefix}${id.slice(0, 8)}`);
       await step('copy the state directory', () => copyState(state, copy));
       await step('forget the hosts', () => forgetHosts(state, lost, record?.readdressing?.topology));
       return copy;
@@ -80,7 +69,37 @@ export function rebuildChange({
   };
 }
 
-function lostRecord({ cluster, record, lost, alive }: ObservedLoss): ClusterRecord {
+export function forgetSteps({ nodeAddresses }: Cluster): string[] {
+  return [
+    'keep a copy of the state directory',
+    `forget the hosts of ${nodeAddresses.map(({ name }) => name).join(', ')} and revoke their certificates; keep the CAs and the applications' certificates`,
+  ];
+}
+
+/** Returns the nodes whose agent or etcd responds. */
+export async function respondingNodes(
+  { state, nodeAddresses }: Cluster,
+  { links }: Reached,
+): Promise<string[]> {
+  const { endpoints } = await viewCluster(nodeAddresses, await readAdminCredentials(state), answerMsMax);
+  const agents = links.map(({ nodeAddress }) => nodeAddress.name);
+  const members = endpoints.filter(({ status }) => status !== undefined).map(({ name }) => name);
+  return [...new Set([...agents, ...members])];
+}
+
+/** Opens the copy of the state that still describes the hosts of `lost`. Returns undefined if it was deleted. */
+export async function forgottenCluster(stateDir: string, lost: ClusterRecord): Promise<Cluster | undefined> {
+  const state = await StateDir.open(stateDir);
+  for (const name of await state.names()) {
+    if (!name.startsWith(copyPrefix) || !existsSync(state.file(name, 'cluster.yaml'))) continue;
+    const copy = await openCluster(state.file(name));
+    if ((await readClusterRecord(copy.state))?.bootstrapId === lost.bootstrapId) return copy;
+  }
+  return undefined;
+}
+
+/** Returns the record of the lost cluster. Throws Failure if a host responds or there never was a cluster. */
+export function lostRecord({ cluster, record, lost, alive }: ObservedLoss): ClusterRecord {
   if (alive.length > 0)
     throw new Failure({
       exit: 'refused',
@@ -107,7 +126,7 @@ async function copyState(state: StateDir, path: string): Promise<void> {
 }
 
 /** `topology` is the text from an unfinished address change, which takes precedence over cluster.yaml. */
-async function forgetHosts(
+export async function forgetHosts(
   state: StateDir,
   lost: ClusterRecord,
   topology: string | undefined,
@@ -123,11 +142,17 @@ async function forgetHosts(
 }
 
 /** Returns the files on the coordinator host that the topology needs, but that no state backup contains. */
-export function missingFiles({ topology: { snapshots, pki } }: Cluster): { key: string; path: string }[] {
+export function missingFiles({
+  topology: { snapshots, pki, webhook },
+}: Cluster): { key: string; path: string }[] {
   const paths = {
     'snapshots.s3.credentialsFile': snapshots?.s3?.credentialsFile,
     'snapshots.s3.stateCredentialsFile': snapshots?.s3?.stateCredentialsFile,
     'snapshots.s3.caFile': snapshots?.s3?.caFile,
+    'webhook.urlFile': webhook?.urlFile,
+    'webhook.authorizationFile': webhook?.authorizationFile,
+    'webhook.proxyAuthFile': webhook?.proxyAuthFile,
+    'webhook.caFile': webhook?.caFile,
     'pki.etcdCa.signer': pki.etcdCa?.signer?.[0],
     'pki.peerCa.signer': pki.peerCa?.signer?.[0],
   };

@@ -1,9 +1,15 @@
 /** Reads the private keys that decrypt a snapshot, from a recovery file or any other age identity file. */
 import { createReadStream } from 'node:fs';
-import { text as readText } from 'node:stream/consumers';
-import { type Destination, parseIdentities, parseRecoveryFile } from '@etcd-agent/offsite/formats';
+import { buffer } from 'node:stream/consumers';
+import {
+  type Destination,
+  lastRecoveryText,
+  parseIdentities,
+  parseRecoveryFile,
+} from '@etcd-agent/offsite/formats';
 import { runAgain } from '../../../../base/advice/retry.js';
 import { Failure } from '../../../../base/failure.js';
+import { readPipeOnce } from '../../../../cluster/secrets/read-once.js';
 import { otherRecoveryFileAdvice, readFailure } from './read-failure.js';
 
 export interface DecryptionKeys {
@@ -27,7 +33,7 @@ export async function readDecryptionKeys(
       cause: 'the state directory does not contain the private key',
       next: `${runAgain} with --recovery-file FILE, where FILE is the recovery file or an age identity file`,
     });
-  const text = await readText(createReadStream(file, { end: fileBytesMax })).catch(
+  const bytes = await readPipeOnce(file, () => buffer(createReadStream(file, { end: fileBytesMax }))).catch(
     (error: NodeJS.ErrnoException) => {
       throw new Failure(
         {
@@ -39,6 +45,7 @@ export async function readDecryptionKeys(
       );
     },
   );
+  const text = new TextDecoder().decode(bytes);
   try {
     return { identities: parseIdentities(text, file), destination: destinationIn(text, file) };
   } catch (error) {
@@ -48,7 +55,7 @@ export async function readDecryptionKeys(
 
 function destinationIn(text: string, file: string): Destination | undefined {
   try {
-    return parseRecoveryFile(text, file).destination;
+    return parseRecoveryFile(lastRecoveryText(text), file).destination;
   } catch {
     return undefined;
   }

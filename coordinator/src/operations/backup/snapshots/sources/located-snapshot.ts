@@ -62,6 +62,13 @@ export async function withPlaintext<T>(
   }
 }
 
+/** Reads and verifies the plaintext without storing it. */
+export function checkReadable({ progress }: CommandContext, snapshot: LocatedSnapshot): Promise<void> {
+  return progress.phase(snapshot.title, ({ note }) =>
+    copy(snapshot, async () => {}, note, new AbortController().signal),
+  );
+}
+
 async function copy(
   snapshot: LocatedSnapshot,
   append: (bytes: Uint8Array) => Promise<void>,

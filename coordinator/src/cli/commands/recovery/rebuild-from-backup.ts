@@ -1,0 +1,145 @@
+/** `coordinator rebuild --recovery-file`: restores a lost cluster on new hosts, under one plan. */
+import { coordinator, pinOption, withoutDryRun } from '../../../base/advice/coordinator.js';
+import { nextStep } from '../../../base/advice/next-step.js';
+import { refusals } from '../../../base/advice/refusals.js';
+import { setConvergeFile } from '../../../base/advice/route.js';
+import { shellWord } from '../../../base/advice/shell-word.js';
+import type { CommandContext } from '../../../base/context.js';
+import { ageText } from '../../../base/durations.js';
+import { Failure } from '../../../base/failure.js';
+import { localTimeText } from '../../../base/moments.js';
+import type { View } from '../../../base/view.js';
+import { openCluster } from '../../../cluster/record/open-cluster.js';
+import { openMaintenance } from '../../../cluster/record/open-maintenance.js';
+import { pinTime } from '../../../operations/backup/history/point-in-time.js';
+import { parseSnapshotArgument } from '../../../operations/backup/snapshots/sources/plan/snapshot-argument.js';
+import { executeRebuildStage, type Restored } from '../../../operations/rebuild/execute-rebuild.js';
+import { observeRebuild } from '../../../operations/rebuild/observe-rebuild.js';
+import {
+  planRebuild,
+  type RebuildPlan,
+  type RebuildStage,
+  type RecoveryPoint,
+} from '../../../operations/rebuild/plan/plan-rebuild.js';
+import type { RebuildRequest } from '../../../operations/rebuild/request.js';
+import { runStages, type StagedOutcome } from '../../../operations/runner/run-stages.js';
+import { readPackageFiles } from '../../../operations/setup/install-agent/package-files.js';
+import { checkedSshOptions } from '../../../operations/setup/install-agent/targets.js';
+import { loggedActions } from '../../../store/audit/logged-actions.js';
+import type { Options } from '../../definitions/index.js';
+import { healthExit } from '../../output/members.js';
+import { failedStageView, stageLines, stagesDocument } from '../../output/stages.js';
+import { backUpChangedState } from '../backup/after-change.js';
+import { resultView } from './restore.js';
+
+export async function rebuildFromBackup(context: CommandContext, flags: Options<'rebuild'>): Promise<View> {
+  const { stateDir } = context;
+  // `apply --converge` cannot finish a rebuild, so no advice may suggest it.
+  setConvergeFile(undefined);
+  const request = await requestOf(flags);
+  // A refusal suggests another snapshot by replacing this argument.
+  pinOption('--from', `s3:${request.snapshot}`);
+  let restored: Restored | undefined;
+  const outcome = await runStages<RebuildStage, RebuildPlan>(
+    context,
+    {
+      actions: [loggedActions.restore],
+      plan: async () => planRebuild(await observeRebuild(context, request), request),
+      preview: (plan) => [planText(plan, stateDir), ...plan.warnings].join('\n'),
+      recheck: async ({ stages }) => stages.find((stage) => stage.name === 'restore')?.recheckPoint(),
+      async execute(stage, guard) {
+        restored = await executeRebuildStage(context, request, stage, guard);
+      },
+    },
+    flags,
+  );
+  // The previous run may have been interrupted before it uploaded the state.
+  if (outcome.kind === 'nothingToDo') await backUpChangedState(context);
+  return rebuildView(stateDir, request, outcome, restored);
+}
+
+async function requestOf(flags: Options<'rebuild'>): Promise<RebuildRequest> {
+  const { recoveryFile, from = 's3:latest', until, confirm } = flags;
+  if (!recoveryFile)
+    throw new Failure({
+      exit: 'usage',
+      what: '--recovery-file is required',
+      ...refusals.recoveryFileNeeded(),
+    });
+  const source = parseSnapshotArgument(from, []);
+  if (source.kind !== 'bucket')
+    throw new Failure({
+      exit: 'usage',
+      what: `invalid --from ${from}: expected s3:NAME or s3:latest`,
+      next: 'to rebuild from a snapshot file, follow docs/guides/lost-cluster.md#rebuild-in-stages',
+    });
+  if (until !== undefined) pinTime(until);
+  const isUnattended = flags.yes && !flags.dryRun && confirm !== undefined;
+  return {
+    ...flags,
+    recoveryFile,
+    snapshot: source.name,
+    settings: { options: checkedSshOptions(flags.sshOptions), configFile: flags.sshConfig, user: flags.user },
+    packages: await readPackageFiles(flags.packages),
+    resume: `${withoutDryRun()}${isUnattended ? ` --yes --confirm ${shellWord(confirm)}` : ''}`,
+  };
+}
+
+async function rebuildView(
+  stateDir: string,
+  { resume }: RebuildRequest,
+  outcome: StagedOutcome<RebuildPlan>,
+  restored: Restored | undefined,
+): Promise<View> {
+  const { plan } = outcome;
+  const { cluster, point } = plan;
+  const warnings = [...plan.warnings, ...(restored?.warnings ?? [])];
+  const document = {
+    kind: 'Rebuild',
+    cluster,
+    ...stagesDocument(outcome),
+    recoveryPoint: point ?? null,
+    warnings,
+    restore: null,
+  };
+  if (outcome.kind === 'failed') return { document, ...failedStageView(outcome, resume) };
+  if (outcome.done < plan.stages.length)
+    return {
+      document,
+      table: planText(plan, stateDir),
+      notes: [...warnings, ...outcome.notes, nextStep(resume)],
+    };
+  const status = nextStep(`${coordinator()} status`);
+  if (restored === undefined) {
+    const { members } = await (await openMaintenance(stateDir)).observe();
+    const healthy = members.filter((member) => member.healthy);
+    return {
+      document,
+      table: `Cluster ${cluster} is already rebuilt: ${healthy.length} of ${members.length} members healthy`,
+      exit: healthExit(members),
+      notes: [...outcome.notes, status],
+    };
+  }
+  const view = await resultView(await openCluster(stateDir), restored.result);
+  return {
+    ...view,
+    document: { ...document, restore: view.document },
+    table: `${view.table}\n\nCluster ${cluster} is rebuilt${point === undefined ? '' : ` from ${pointText(point)}`}.`,
+    notes: [...warnings, ...(view.notes ?? []), status],
+  };
+}
+
+function planText({ cluster, point, stages }: RebuildPlan, stateDir: string): string {
+  const lines = [`Rebuild of ${cluster} (state directory ${stateDir}):`, ...stageLines(stages)];
+  if (point !== undefined)
+    lines.push(
+      `Recovery point: ${pointText(point)}`,
+      `  from ${point.snapshot}${point.replaysLog ? ' and the archived log' : ', which no archived log continues'}; any later writes are lost`,
+    );
+  return lines.join('\n');
+}
+
+function pointText({ revision, at }: RecoveryPoint): string {
+  if (at === null) return `revision ${revision}`;
+  return `revision ${revision}, the state at ${localTimeText(at)} (${ageText(Math.max(0, Date.now() - Date.parse(at)))} ago)`;
+}

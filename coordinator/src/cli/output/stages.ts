@@ -1,0 +1,56 @@
+/** Formats the plan and the progress of a command that runs several stages. */
+import type { Note } from '../../base/advice/next-step.js';
+import { type ExitName, Failure } from '../../base/failure.js';
+import type { StagedOutcome } from '../../operations/runner/run-stages.js';
+import { showFailure } from './show-failure.js';
+
+interface ShownStage {
+  readonly name: string;
+  readonly nodes: readonly string[];
+  readonly steps: readonly string[];
+}
+
+type ShownOutcome = StagedOutcome<{ readonly stages: readonly ShownStage[] }>;
+
+interface StagesDocument {
+  readonly outcome: ShownOutcome['kind'];
+  readonly changed: boolean;
+  readonly stages: readonly (ShownStage & { readonly status: 'done' | 'failed' | 'pending' })[];
+  readonly error: string | null;
+}
+
+export function stageLines(stages: readonly ShownStage[]): string[] {
+  return stages.flatMap(({ name, steps }, at) => [
+    ` ${at + 1}. ${name}`,
+    ...steps.map((step) => `      ${step}`),
+  ]);
+}
+
+/** Every outcome produces the same fields. */
+export function stagesDocument(outcome: ShownOutcome): StagesDocument {
+  const { plan, done, kind } = outcome;
+  const statusAt = (at: number) =>
+    at < done ? 'done' : kind === 'failed' && at === done ? 'failed' : 'pending';
+  return {
+    outcome: kind,
+    changed: kind === 'planned' ? plan.stages.length > 0 : outcome.hasActed,
+    stages: plan.stages.map(({ name, nodes, steps }, at) => ({ name, status: statusAt(at), nodes, steps })),
+    error: outcome.kind === 'failed' ? messageOf(outcome.error) : null,
+  };
+}
+
+export function failedStageView(
+  outcome: ShownOutcome & { readonly kind: 'failed' },
+  resume: string,
+): { table: string; exit: ExitName; notes: Note[] } {
+  const { stages } = stagesDocument(outcome);
+  return {
+    table: stages.map(({ name, status }) => `${name}: ${status}`).join('\n'),
+    exit: outcome.error instanceof Failure ? outcome.error.parts.exit : 'failed',
+    notes: [showFailure(outcome.error).text.trimEnd(), ...outcome.notes, `to resume: ${resume}`],
+  };
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

@@ -1,0 +1,135 @@
+/**
+ * Collects the input for `planRebuild`, and validates the backup, the topology and the hosts. It works on an in-memory
+ * copy of the state, so a refusal or a dry run leaves nothing on disk.
+ */
+
+import { refusals } from '../../base/advice/refusals.js';
+import type { CommandContext } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
+import { withAgents } from '../../cluster/agents/ask-agents.js';
+import { readLostCluster } from '../../cluster/record/finished-record.js';
+import { type Cluster, readCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
+import { MemoryState } from '../../store/state/memory-state.js';
+import type { ClusterRecord } from '../../store/state/records.js';
+import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
+import { inspectHosts } from '../converge/inspect-hosts.js';
+import { isOnNewHosts } from '../recovery/from-snapshot/record.js';
+import {
+  forgetHosts,
+  forgetSteps,
+  forgottenCluster,
+  lostRecord,
+  respondingNodes,
+} from '../recovery/lost-hosts/rebuild-change.js';
+import { targetsOf } from '../setup/install-agent/targets.js';
+import { type FoundState, findState, withImportAdvice } from './find-state.js';
+import { observeLostFiles } from './lost-files.js';
+import { previewTopology, refuseOtherBucket } from './new-topology.js';
+import type { LostFacts, RebuildFacts } from './plan/plan-rebuild.js';
+import { findRecoveryPoint, refuseMovedPoint } from './recovery-point.js';
+import type { RebuildRequest } from './request.js';
+
+export async function observeRebuild(
+  context: CommandContext,
+  request: RebuildRequest,
+): Promise<RebuildFacts> {
+  const found = await findState(context, request);
+  return observeCluster(context, request, found).catch((error: unknown) => {
+    throw found.backup === undefined ? error : withImportAdvice(error, request);
+  });
+}
+
+async function observeCluster(
+  context: CommandContext,
+  request: RebuildRequest,
+  found: FoundState,
+): Promise<RebuildFacts> {
+  const state = new MemoryState(context.stateDir, found.files);
+  const cluster = await readCluster(state);
+  const record = await readClusterRecord(state);
+  const forgotten = await readLostCluster(state);
+  if (forgotten !== undefined) {
+    await refuseReturnedHosts(context, forgotten);
+    return observeLost(context, request, found, cluster, undefined);
+  }
+  const { alive, generations } = await probeHosts(context, cluster);
+  const isRebuilt = record !== undefined && (await isOnNewHosts(state, record.bootstrapId));
+  if (isRebuilt && alive.length > 0 && found.backup === undefined) {
+    // The last step of a restore clears the operation in the record first, and then resumes the agents.
+    const isFinished =
+      record.underWay === undefined && generations.every((each) => each >= record.generation);
+    return { kind: isFinished ? 'rebuilt' : 'restoring', cluster: cluster.topology.name };
+  }
+  const lost = lostRecord({ cluster, record, lost: undefined, alive });
+  await forgetHosts(state, lost, lost.readdressing?.topology);
+  const forget = { clusterId: lost.clusterId, steps: forgetSteps(cluster) };
+  return observeLost(context, request, found, await readCluster(state), forget);
+}
+
+/** `stored` no longer contains the previous hosts. */
+async function observeLost(
+  context: CommandContext,
+  request: RebuildRequest,
+  found: FoundState,
+  stored: Cluster,
+  forget: LostFacts['forget'],
+): Promise<LostFacts> {
+  const record = await readClusterRecord(stored.state);
+  const { reading, apply } = previewTopology(request.file, found.files, { cluster: stored, record });
+  const { topology } = reading;
+  refuseOtherBucket(topology, found.destination);
+  const cluster = { state: stored.state, topology, nodeAddresses: nodeAddressesOf(topology) };
+  const targets = targetsOf(cluster.nodeAddresses, [], request.hosts);
+  const { files, etcdFile, warnings } = await observeLostFiles(cluster, request);
+  const { point, verify } = await findRecoveryPoint(context, cluster, request);
+  const hosts = await inspectHosts(context, { ...request, reading }, targets, { cluster, record });
+  await verify();
+  return {
+    kind: 'lost',
+    cluster: topology.name,
+    backup: found.backup,
+    forget,
+    apply,
+    files,
+    etcdFile,
+    targets,
+    hosts,
+    point,
+    warnings: [
+      ...reading.warnings.map(({ where, path, message }) => `warning: ${where}: ${path} ${message}`),
+      ...warnings,
+    ],
+    recheckPoint: () => refuseMovedPoint(cluster, request, point),
+  };
+}
+
+/** `generations` are those of the agents that responded. */
+function probeHosts(
+  { progress }: CommandContext,
+  cluster: Cluster,
+): Promise<{ alive: string[]; generations: number[] }> {
+  return progress.phase('Check whether any host responds', () =>
+    withAgents(
+      cluster,
+      cluster.nodeAddresses,
+      async (reached) => ({
+        alive: await respondingNodes(cluster, reached),
+        generations: reached.links.map(({ hello }) => hello.generation),
+      }),
+      true,
+    ),
+  );
+}
+
+/** The previous hosts may have started again since an earlier run forgot them. */
+async function refuseReturnedHosts(context: CommandContext, lost: ClusterRecord): Promise<void> {
+  const previous = await forgottenCluster(context.stateDir, lost);
+  const alive = previous === undefined ? [] : (await probeHosts(context, previous)).alive;
+  if (alive.length > 0)
+    throw new Failure({
+      exit: 'refused',
+      what: `the previous ${alive.length === 1 ? 'host' : 'hosts'} of ${alive.join(', ')} responded`,
+      cause: 'a previous host may have newer data than the backup, and applications still trust it',
+      next: `${refusals.undoRebuild().next}\nto rebuild anyway, shut them down permanently and run the same command again`,
+    });
+}
