@@ -28,7 +28,7 @@ const bumpRevision = parsed(
   'raise the revision by N; by default, it is raised above any revision that clients have seen',
   revisions,
 );
-const exact = flag(
+export const exact = flag(
   '--exact',
   "restore Patroni's leader key and pause as they were, which can promote a replica",
 );

@@ -1,4 +1,6 @@
 /** The commands that control automatic repair, replace members and recover a cluster. */
+
+import { exact } from './backup.js';
 import { command, parent, subcommand } from './define.js';
 import { argument, flag, joined, list, namesOfGiven, parsed, text } from './parameters.js';
 import { packageHelp, sshOptions } from './setup.js';
@@ -23,7 +25,7 @@ const fromBackup = {
     'start from the snapshot s3:NAME, and follow its history (default: s3:latest)',
   ),
   until,
-  exact: flag('--exact', "restore Patroni's keys unchanged, instead of paused and without a leader key"),
+  exact,
   ...sshOptions(),
   timeoutMs: startTimeout,
 };

@@ -153,5 +153,10 @@ export async function installAgents(
   const failures = resultOfChange(outcome).flatMap(({ target: { nodeAddress }, outcome: { failure } }) =>
     failure === undefined ? [] : [{ nodeAddress, failure }],
   );
-  if (failures.length > 0) throw combineNodeFailures(failures);
+  if (failures.length === 0) return;
+  // A combined failure omits the details, which here are the package manager's error.
+  if (failures.length > 1)
+    for (const { nodeAddress, failure } of failures)
+      for (const line of failure.parts.where ?? []) context.terminal.show(`${nodeAddress.name}: ${line}`);
+  throw combineNodeFailures(failures);
 }

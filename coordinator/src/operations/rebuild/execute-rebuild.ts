@@ -13,6 +13,7 @@ import { readRestorable } from '../recovery/from-snapshot/restorable-file.js';
 import { type ObservedRestore, RestoreChange } from '../recovery/from-snapshot/restore-change.js';
 import { resumeChange } from '../recovery/from-snapshot/resume-change.js';
 import type { OperationResult } from '../recovery/from-snapshot/run-operation.js';
+import { lockLines, noLockChanges } from '../recovery/locks/plan/lock-report.js';
 import { rebuildChange } from '../recovery/lost-hosts/rebuild-change.js';
 import { resultOfChange, runChange } from '../runner/run-change.js';
 import { guarded, type StageGuard } from '../runner/run-stages.js';
@@ -109,9 +110,14 @@ async function restore(
     new RestoreChange(context, request),
     guarded(guard, restoreEffects),
   );
+  // The result reports the paused clusters itself.
+  const unpaused = outcome.observed.tested.locks.patroni.filter(({ action }) => action !== 'pause');
   return {
     result: resultOfChange(outcome),
-    warnings: outcome.plan.warnings.map((line) => `warning: ${line}`),
+    warnings: [
+      ...outcome.plan.warnings.map((line) => `warning: ${line}`),
+      ...lockLines({ ...noLockChanges, patroni: unpaused }),
+    ],
   };
 }
 

@@ -81,7 +81,9 @@ function viewOf(kind: string, { stateDir }: CommandContext, headline: string, re
         ? [nextStep(`${coordinator()} status`)]
         : [incomplete.cause, nextStep(incomplete.next)]),
       ...(silent.length > 0 && answered === 0
-        ? [`or: ${coordinator()} rebuild   # only if every host is permanently lost`]
+        ? [
+            `or: ${coordinator()} rebuild   # only if every host is permanently lost; see docs/guides/lost-cluster.md`,
+          ]
         : []),
     ],
   };

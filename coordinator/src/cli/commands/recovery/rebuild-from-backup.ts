@@ -9,7 +9,7 @@ import { ageText } from '../../../base/durations.js';
 import { Failure } from '../../../base/failure.js';
 import { localTimeText } from '../../../base/moments.js';
 import type { View } from '../../../base/view.js';
-import { openCluster } from '../../../cluster/record/open-cluster.js';
+import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { openMaintenance } from '../../../cluster/record/open-maintenance.js';
 import { pinTime } from '../../../operations/backup/history/point-in-time.js';
 import { parseSnapshotArgument } from '../../../operations/backup/snapshots/sources/plan/snapshot-argument.js';
@@ -22,10 +22,12 @@ import {
   type RecoveryPoint,
 } from '../../../operations/rebuild/plan/plan-rebuild.js';
 import type { RebuildRequest } from '../../../operations/rebuild/request.js';
+import { patronictl } from '../../../operations/recovery/locks/plan/patroni.js';
 import { runStages, type StagedOutcome } from '../../../operations/runner/run-stages.js';
 import { readPackageFiles } from '../../../operations/setup/install-agent/package-files.js';
 import { checkedSshOptions } from '../../../operations/setup/install-agent/targets.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
+import { StateDir } from '../../../store/state/state-dir.js';
 import type { Options } from '../../definitions/index.js';
 import { healthExit } from '../../output/members.js';
 import { failedStageView, stageLines, stagesDocument } from '../../output/stages.js';
@@ -112,12 +114,21 @@ async function rebuildView(
   const status = nextStep(`${coordinator()} status`);
   if (restored === undefined) {
     const { members } = await (await openMaintenance(stateDir)).observe();
+    const record = await readClusterRecord(await StateDir.open(stateDir));
+    const paused = record?.edited?.pausedPatroni ?? [];
     const healthy = members.filter((member) => member.healthy);
     return {
       document,
       table: `Cluster ${cluster} is already rebuilt: ${healthy.length} of ${members.length} members healthy`,
       exit: healthExit(members),
-      notes: [...outcome.notes, status],
+      notes: [
+        ...outcome.notes,
+        ...paused.map(
+          (prefix) =>
+            `Patroni cluster ${prefix} was restored paused; if it still is, check its primary and run: ${patronictl('resume', prefix)}`,
+        ),
+        status,
+      ],
     };
   }
   const view = await resultView(await openCluster(stateDir), restored.result);

@@ -29,6 +29,9 @@ export async function rebuild(context: CommandContext, flags: Options<'rebuild'>
       ),
       `to change addresses or paths: ${coordinator()} topology > cluster.yaml, edit the file, then ${coordinator()} apply -f cluster.yaml`,
       ...rebuildSteps(cluster),
+      ...(cluster.topology.snapshots?.s3 === undefined
+        ? []
+        : [`or run all these steps at once: ${coordinator()} rebuild --recovery-file FILE --package FILE`]),
     ],
   };
 }

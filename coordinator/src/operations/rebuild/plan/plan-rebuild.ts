@@ -132,6 +132,7 @@ function restoreSteps(addresses: readonly NodeAddress[], point: RecoveryPoint, e
   const members = addresses.map(({ name, clientURL }) => `${name} (${clientURL})`).join(', ');
   return [
     `restore revision ${point.revision} on ${members}`,
+    'leased keys cannot be compared with the lost cluster, so a lock may return to an earlier holder',
     exact
       ? "restore Patroni's keys unchanged, if there are any; an outdated leader key can promote a replica"
       : 'restore any Patroni cluster paused and without its leader key (--exact restores its keys unchanged)',
