@@ -124,11 +124,11 @@ function defineTests(lab: Lab): void {
       for (const host of members) await host.reinstall();
       await Promise.all(members.map((host) => host.boot()));
       await equipOperator(lab, first);
+      await replay(first, 'apt-get install -y ./etcd-coordinator_*.deb');
       for (const file of [recoveryFile, credentialsFile, archive.file])
         copyFileSync(file, first.path(join('/root', basename(file))));
 
       const output = await replay(first, guide.text, 0, { answer: 'prod', timeoutMs: waitMs });
-      writeFileSync('/tmp/rb-output', output); // DEBUG
 
       expect(output.match(/Type the name/g)).toHaveLength(1);
       expect(output).toMatch(/Recovery point: revision \d+.*\s+from s3:\S+ and the archived log/);

@@ -111,7 +111,7 @@ async function restore(
     guarded(guard, restoreEffects),
   );
   // The result reports the paused clusters itself.
-  const unpaused = outcome.observed.tested.locks.patroni.filter(({ action }) => action !== 'pause');
+  const unpaused = outcome.observed.tested.locks.patroni.filter(({ mode }) => mode !== 'pause');
   return {
     result: resultOfChange(outcome),
     warnings: [

@@ -81,7 +81,7 @@ async function observeLost(
   const cluster = { state: stored.state, topology, nodeAddresses: nodeAddressesOf(topology) };
   const targets = targetsOf(cluster.nodeAddresses, [], request.hosts);
   const { files, etcdFile, warnings } = await observeLostFiles(cluster, request);
-  const { point, verify } = await findRecoveryPoint(context, cluster, request);
+  const { point, doubts, verify } = await findRecoveryPoint(context, cluster, request);
   const hosts = await inspectHosts(context, { ...request, reading }, targets, { cluster, record });
   await verify();
   return {
@@ -96,6 +96,7 @@ async function observeLost(
     hosts,
     point,
     warnings: [
+      ...doubts.map((doubt) => `warning: ${doubt}`),
       ...reading.warnings.map(({ where, path, message }) => `warning: ${where}: ${path} ${message}`),
       ...warnings,
     ],

@@ -15,6 +15,8 @@ import type { RebuildRequest } from './request.js';
 
 interface FoundPoint {
   readonly point: RecoveryPoint;
+  /** Doubts about the history or the point. */
+  readonly doubts: readonly string[];
   /** Downloads, decrypts and verifies every object that the restore needs. */
   verify(): Promise<void>;
 }
@@ -43,6 +45,7 @@ export async function findRecoveryPoint(
         revision: String(listed.revision),
         at: listed.takenAt,
       },
+      doubts: [],
       verify: () => checkReadable(context, located),
     };
   }
@@ -57,6 +60,7 @@ export async function findRecoveryPoint(
       revision: String(revision),
       at: resolvedMs === undefined ? null : new Date(resolvedMs).toISOString(),
     },
+    doubts: source.warnings ?? [],
     async verify() {
       const ifDamaged = await olderBaseAdvice(search, base);
       await checkReadable(context, await locateInBucket(context, cluster, query, base.name, keys, ifDamaged));

@@ -1,0 +1,214 @@
+/**
+ * `rebuild --recovery-file` with bad input, a surviving state directory and a bucket without a log. The tests run in
+ * order. test/hosts/lost-cluster.test.ts covers the log, real ssh and interruptions.
+ */
+import { execFileSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import {
+  formatRecoveryFile,
+  generateIdentity,
+  listSnapshots,
+  parseRecoveryFile,
+  type Recovery,
+  readDescription,
+  type SnapshotDescription,
+  snapshotKeys,
+  snapshotName,
+} from '@etcd-agent/offsite';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import {
+  expectExit,
+  type Outcome,
+  programs,
+  runProgram,
+  type TestCluster,
+  waitFor,
+} from '../support/index.js';
+import { mockSsh } from '../support/mock-ssh.js';
+import { s3Missing, s3NotRun } from '../support/s3-server.js';
+import { waitMs } from '../worlds/history/archived-cluster.js';
+import { type BucketWorld, bucketWorld } from '../worlds/history/bucket-world.js';
+
+const title = 'a rebuild from the bucket';
+const confirmed = ['--yes', '--confirm', 'test'];
+
+let world: BucketWorld;
+let cluster: TestCluster;
+let env: Record<string, string>;
+let recovery: Recovery;
+/** The name of the newest snapshot. */
+let newest: string;
+
+const inDir = (name: string) => join(cluster.dir, name);
+const keysOf = (name: string) => snapshotKeys(world.bucket.destination, cluster.name, name);
+const storedValue = async () => (await cluster.etcdctl(['get', 'key', '--print-value-only'])).stdout.trim();
+
+function rebuild(more: readonly string[], stateDir = cluster.stateDir): Promise<Outcome> {
+  const files = ['--recovery-file', world.recoveryFile, '--credentials-file', inDir('state.ini')];
+  const args = ['rebuild', ...files, '--host', 'etcd0=etcd0', ...more];
+  return cluster.coordinator(args, { env, stateDir, timeoutMs: 2 * waitMs });
+}
+
+/** Runs the command with and without a state directory, and checks that neither run writes anything. */
+async function expectRefused(more: readonly string[], message: string | RegExp): Promise<Outcome> {
+  const digest = () =>
+    execFileSync('sh', ['-c', 'find "$0" -type f | sort | xargs sha256sum', cluster.stateDir]);
+  const before = String(digest());
+  const withState = await rebuild([...more, ...confirmed]);
+  for (const { code, stderr } of [withState, await rebuild([...more, ...confirmed], inDir('absent'))]) {
+    expect(stderr).toMatch(message);
+    expect(stderr).toContain('nothing was changed');
+    expect(code).not.toBe(0);
+  }
+  expect(String(digest())).toBe(before);
+  expect(existsSync(inDir('absent'))).toBe(false);
+  return withState;
+}
+
+function editedRecoveryFile(changes: Partial<Recovery>): string[] {
+  writeFileSync(inDir('edited.txt'), formatRecoveryFile({ ...recovery, ...changes }));
+  return ['--recovery-file', inDir('edited.txt')];
+}
+
+/** Copies the newest snapshot, as if a host had just uploaded it. */
+async function uploadCopy(changes: Partial<SnapshotDescription>): Promise<string> {
+  const { bucket } = world;
+  const original = await readDescription(bucket, cluster.name, newest);
+  const description = { ...original, takenAt: new Date().toISOString(), ...changes };
+  const name = snapshotName(description);
+  await bucket.put(keysOf(name).data, await bucket.get(keysOf(newest).data, 1e7));
+  await bucket.put(keysOf(name).description, Buffer.from(JSON.stringify(description)));
+  return name;
+}
+
+describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
+  beforeAll(async () => {
+    world = await bucketWorld({ nodes: 1 });
+    cluster = world.cluster;
+    env = mockSsh(cluster);
+    await world.bootstrap({ continuous: false });
+    recovery = parseRecoveryFile(readFileSync(world.recoveryFile, 'utf8'), 'recovery.txt');
+    expectExit(await cluster.etcdctl(['put', 'key', 'before the loss']), 0);
+    const upload = async () => (await cluster.coordinator(['snapshot', 'upload'])).code === 0;
+    await waitFor('a snapshot upload', upload, waitMs, 1_000);
+    newest = (await listSnapshots(world.bucket, cluster.name))[0]!.name;
+    return world.close;
+  });
+
+  test('previous hosts that still respond are refused before any change', async () => {
+    await expectRefused([], 'etcd0 still responds');
+  });
+
+  test('a plain rebuild ignores the recovery file in the environment, and hosts that return afterward are refused', async () => {
+    await cluster.killEverything();
+    const stateDir = inDir('forgetful');
+    execFileSync('cp', ['-a', cluster.stateDir, stateDir]);
+    const options = { stateDir, env: { ...env, COORDINATOR_RECOVERY_FILE: world.recoveryFile } };
+    expect((await cluster.must(['rebuild', ...confirmed], options)).stdout).toContain('ready for new hosts');
+    await cluster.startAgents();
+    expectExit(await rebuild(confirmed, stateDir), 6, 'previous host of etcd0', 'nothing was changed');
+  });
+
+  test('a previous host that is stopped but still has its data is not reused', async () => {
+    await cluster.killEverything();
+    await expectRefused([], 'the host is enrolled as etcd0');
+  });
+
+  describe('on an empty host', () => {
+    beforeAll(async () => {
+      const node = cluster.nodes[0]!;
+      rmSync(node.dir, { recursive: true, maxRetries: 5 });
+      mkdirSync(node.dir);
+      node.configure({});
+      await cluster.startAgents();
+    });
+
+    test('a wrong recovery file or a damaged snapshot is refused before any change', async () => {
+      const otherKey = await generateIdentity();
+      await expectRefused(
+        editedRecoveryFile({ ...otherKey, passphrase: 'another passphrase' }),
+        /recovery.file/,
+      );
+      await expectRefused(editedRecoveryFile(otherKey), `cannot read s3:${newest}`);
+      const { data } = keysOf(newest);
+      const intact = await world.bucket.get(data, 1e7);
+      onTestFinished(() => world.bucket.put(data, intact));
+      await world.bucket.put(data, Buffer.from(intact).fill(0, intact.length - 32));
+      await expectRefused([], `cannot read s3:${newest}`);
+    });
+
+    test('a topology with another name, a missing etcd archive or another bucket is refused before any change', async () => {
+      const edited = (from: string, to: string) => {
+        writeFileSync(inDir('edited.yaml'), readFileSync(cluster.topologyFile, 'utf8').replace(from, to));
+        return ['-f', inDir('edited.yaml')];
+      };
+      await expectRefused(edited('name: test', 'name: other'), 'the lost cluster is test');
+      const install = `install: { from: file, file: etcd.tar.gz, sha256: ${'a'.repeat(64)} },`;
+      await expectRefused(edited('etcd: {', `etcd: { ${install}`), 'etcd.tar.gz not found');
+      const otherBucket = edited('"bucket":"', '"bucket":"other-');
+      expectExit(await rebuild(otherBucket, inDir('absent')), 6, 'different S3 destinations');
+    });
+
+    test('two plausible histories are refused before any change, with a working command for each', async () => {
+      const other = await uploadCopy({ incarnationId: randomUUID() });
+      onTestFinished(async () => {
+        for (const key of Object.values(keysOf(other))) await world.bucket.delete(key);
+      });
+      const { stderr } = await expectRefused([], 'cannot determine which history');
+      const chosen: string[] = [];
+      for (const words of stderr.match(/(?<=coordinator )--state \S+ rebuild [^#]*/g)!) {
+        const args = [...words.trim().split(' '), '--dry-run', '-o', 'json'];
+        const planned = await runProgram(programs.coordinator, args, { env });
+        expectExit(planned, 0);
+        chosen.push(JSON.parse(planned.stdout).recoveryPoint.snapshot);
+      }
+      expect(chosen).toEqual([`s3:${other}`, `s3:${newest}`]);
+    });
+
+    test('the recovery file can be a pipe with the keys from before and after a rotation', async () => {
+      execFileSync('mkfifo', [inDir('pipe')]);
+      const previous = formatRecoveryFile({ ...recovery, passphrase: 'the previous passphrase' });
+      const current = formatRecoveryFile({ ...recovery, ...(await generateIdentity()) });
+      const written = writeFile(inDir('pipe'), previous + current);
+      expectExit(await rebuild(['--recovery-file', inDir('pipe'), '--dry-run'], inDir('absent')), 0);
+      await written;
+    });
+
+    test('an upload by unreachable previous hosts stops the rebuild before etcd starts', async () => {
+      let uploaded: Promise<string> | undefined;
+      world.front.fault = ({ url }) => {
+        if (url?.includes('.db.age')) uploaded ??= uploadCopy({});
+        return 'none';
+      };
+      expectExit(await rebuild(confirmed), 6, 'probably still running');
+      newest = await uploaded!;
+      expect(cluster.nodes[0]!.etcdPids()).toEqual([]);
+    });
+
+    test("without a log, the newest snapshot is restored, and the agents never get the operator's credentials", async () => {
+      for (const name of ['s3.ini', 's3-ca.pem']) rmSync(inDir(name));
+      const outcome = await rebuild([...confirmed, '-o', 'json']);
+      expectExit(outcome, 0, 'which no archived log continues', /warning: \S+s3.ini .* does not exist/);
+      expect(JSON.parse(outcome.stdout)).toMatchObject({
+        outcome: 'done',
+        recoveryPoint: { snapshot: `s3:${newest}`, replaysLog: false },
+        restore: { clusterId: cluster.record()!.clusterId },
+      });
+      expect(await storedValue()).toBe('before the loss');
+      expect(existsSync(inDir('s3-ca.pem'))).toBe(true);
+      expect(existsSync(inDir('s3.ini'))).toBe(false);
+    });
+
+    test('another run keeps the new writes, also without the state directory or while the host is stopped', async () => {
+      expectExit(await cluster.etcdctl(['put', 'key', 'after the rebuild']), 0);
+      expectExit(await rebuild(confirmed), 0, 'nothing was changed');
+      expectExit(await rebuild(confirmed, inDir('absent')), 6, 'still responds');
+      expect(await storedValue()).toBe('after the rebuild');
+      await cluster.killEverything();
+      await expectRefused(['--from', `s3:${newest}`], 'the host is enrolled as etcd0');
+    });
+  });
+});
