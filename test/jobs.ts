@@ -54,7 +54,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/hosts/habits.test.ts': 220,
   'test/hosts/expired-certificates.test.ts': 210,
   'test/hosts/healing.test.ts': 420,
-  'test/hosts/lost-cluster.test.ts': 400,
+  'test/hosts/lost-cluster.test.ts': 500,
   'test/hosts/lost-coordinator.test.ts': 210,
   'test/hosts/names.test.ts': 230,
   'test/hosts/node-status.test.ts': 240,

@@ -19,7 +19,7 @@ import { resultOfChange, runChange } from '../runner/run-change.js';
 import { guarded, type StageGuard } from '../runner/run-stages.js';
 import { createLostFile } from './lost-files.js';
 import { forgetEffect, type RebuildStage, type RecoveryPoint } from './plan/plan-rebuild.js';
-import { bucketRequest } from './recovery-point.js';
+import { bucketRequest, refuseMovedPoint } from './recovery-point.js';
 import type { RebuildRequest } from './request.js';
 
 export interface Restored {
@@ -66,7 +66,7 @@ export async function executeRebuildStage(
       await bootstrapNodes(context, guard);
       return;
     case 'restore':
-      await stage.recheckPoint();
+      await refuseMovedPoint(stage.preview, request, stage.point);
       return withRecoveredFile(context, request, stage.point, (path) =>
         restore(context, request, path, guard),
       );

@@ -26,7 +26,7 @@ import { type FoundState, findState, withImportAdvice } from './find-state.js';
 import { observeLostFiles } from './lost-files.js';
 import { previewTopology, refuseOtherBucket } from './new-topology.js';
 import type { LostFacts, RebuildFacts } from './plan/plan-rebuild.js';
-import { findRecoveryPoint, refuseMovedPoint } from './recovery-point.js';
+import { findRecoveryPoint } from './recovery-point.js';
 import type { RebuildRequest } from './request.js';
 
 export async function observeRebuild(
@@ -100,7 +100,7 @@ async function observeLost(
       ...reading.warnings.map(({ where, path, message }) => `warning: ${where}: ${path} ${message}`),
       ...warnings,
     ],
-    recheckPoint: () => refuseMovedPoint(cluster, request, point),
+    preview: cluster,
   };
 }
 

@@ -21,6 +21,7 @@ import {
   type RebuildStage,
   type RecoveryPoint,
 } from '../../../operations/rebuild/plan/plan-rebuild.js';
+import { refuseMovedPoint } from '../../../operations/rebuild/recovery-point.js';
 import type { RebuildRequest } from '../../../operations/rebuild/request.js';
 import { patronictl } from '../../../operations/recovery/locks/plan/patroni.js';
 import { runStages, type StagedOutcome } from '../../../operations/runner/run-stages.js';
@@ -48,7 +49,10 @@ export async function rebuildFromBackup(context: CommandContext, flags: Options<
       actions: [loggedActions.restore],
       plan: async () => planRebuild(await observeRebuild(context, request), request),
       preview: (plan) => [planText(plan, stateDir), ...plan.warnings].join('\n'),
-      recheck: async ({ stages }) => stages.find((stage) => stage.name === 'restore')?.recheckPoint(),
+      async recheck({ stages }) {
+        const restore = stages.find((stage) => stage.name === 'restore');
+        if (restore !== undefined) await refuseMovedPoint(restore.preview, request, restore.point);
+      },
       async execute(stage, guard) {
         restored = await executeRebuildStage(context, request, stage, guard);
       },

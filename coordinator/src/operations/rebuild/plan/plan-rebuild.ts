@@ -1,4 +1,6 @@
 /** Picks the stages of `rebuild --recovery-file` that remain. The state directory and the hosts are the only progress record. */
+
+import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import type { StateBackup } from '../../backup/bucket/download-state.js';
 import { bootstrapEffects } from '../../converge/plan/effects.js';
@@ -41,8 +43,8 @@ export interface LostFacts {
   readonly hosts: readonly HostWork[];
   readonly point: RecoveryPoint;
   readonly warnings: readonly string[];
-  /** Throws Failure if the bucket no longer leads to `point`. */
-  recheckPoint(): Promise<void>;
+  /** The in-memory cluster for which `point` was resolved. */
+  readonly preview: Cluster;
 }
 
 export type RebuildFacts = LostFacts | { readonly kind: 'restoring' | 'rebuilt'; readonly cluster: string };
@@ -55,7 +57,7 @@ export type RebuildStage = Stage & {
     | { readonly name: 'apply'; readonly apply: PlannedApply }
     | ({ readonly name: 'copy-files' } & Pick<LostFacts, 'files' | 'etcdFile'>)
     | { readonly name: 'install'; readonly targets: readonly Target[] }
-    | ({ readonly name: 'restore' } & Pick<LostFacts, 'point' | 'recheckPoint'>)
+    | ({ readonly name: 'restore' } & Pick<LostFacts, 'point' | 'preview'>)
     | { readonly name: 'forget-hosts' | 'bootstrap' | 'resume-restore' }
   );
 
@@ -105,7 +107,7 @@ function coordinatorStages({ backup, forget, apply, files, etcdFile }: LostFacts
   return stages;
 }
 
-function hostStages({ targets, hosts, point, recheckPoint }: LostFacts, exact: boolean): RebuildStage[] {
+function hostStages({ targets, hosts, point, preview }: LostFacts, exact: boolean): RebuildStage[] {
   const addresses = targets.map(({ nodeAddress }) => nodeAddress);
   const nodes = addresses.map(({ name }) => name);
   const work = hosts.filter(({ steps }) => steps.length > 0);
@@ -120,7 +122,7 @@ function hostStages({ targets, hosts, point, recheckPoint }: LostFacts, exact: b
     {
       name: 'restore',
       point,
-      recheckPoint,
+      preview,
       nodes,
       steps: restoreSteps(addresses, point, exact),
       effects: [],
