@@ -92,6 +92,9 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
     await world.bootstrap({ continuous: false });
     recovery = parseRecoveryFile(readFileSync(world.recoveryFile, 'utf8'), 'recovery.txt');
     expectExit(await cluster.etcdctl(['put', 'key', 'before the loss']), 0);
+    const patroni = { initialize: '7312345678901234567', config: '{"ttl":30}', leader: 'pg1' };
+    for (const [name, value] of Object.entries(patroni))
+      expectExit(await cluster.etcdctl(['put', `/service/db/${name}`, value]), 0);
     const upload = async () => (await cluster.coordinator(['snapshot', 'upload'])).code === 0;
     await waitFor('a snapshot upload', upload, waitMs, 1_000);
     newest = (await listSnapshots(world.bucket, cluster.name))[0]!.name;
@@ -197,9 +200,15 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
         recoveryPoint: { snapshot: `s3:${newest}`, replaysLog: false },
         restore: { clusterId: cluster.record()!.clusterId },
       });
+      expect(outcome.stderr).toContain('patronictl resume db');
       expect(await storedValue()).toBe('before the loss');
       expect(existsSync(inDir('s3-ca.pem'))).toBe(true);
       expect(existsSync(inDir('s3.ini'))).toBe(false);
+    });
+
+    test('Patroni is rebuilt paused and without its leader key', async () => {
+      const { stdout } = await cluster.etcdctl(['get', '--prefix', '/service/db/', '--print-value-only']);
+      expect(stdout).toBe('{"ttl":30,"pause":true}\n7312345678901234567\n');
     });
 
     test('another run keeps the new writes, also without the state directory or while the host is stopped', async () => {
