@@ -131,7 +131,9 @@ function misfitsOf(issues: readonly z.core.$ZodIssue[], body: unknown, concealed
         message: issue.message.startsWith('Unrecognized key') ? 'is not a known key' : issue.message,
       }));
     }
-    const isConcealed = concealed.some((parent) => parent.every((part, at) => part === path[at]));
+    // A file that is one scalar may be a key or a password that was passed to the wrong option.
+    const isConcealed =
+      issue.path.length === 0 || concealed.some((parent) => parent.every((part, at) => part === path[at]));
     const message = messageOf(issue, valueAt(body, issue.path), isConcealed);
     return [{ path, message }];
   });
