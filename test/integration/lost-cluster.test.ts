@@ -155,6 +155,12 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
       expectExit(await rebuild(otherBucket, inDir('absent')), 6, 'different S3 destinations');
     });
 
+    test('a recovery file that is passed as the topology is refused without printing its key', async () => {
+      const { stderr } = await rebuild(['-f', world.recoveryFile, '--dry-run']);
+      expect(stderr).toContain('must be a mapping');
+      expect(stderr).not.toContain('AGE-SECRET-KEY');
+    });
+
     test('two plausible histories are refused before any change, with a working command for each', async () => {
       const other = await uploadCopy({ incarnationId: randomUUID() });
       onTestFinished(async () => {
@@ -214,6 +220,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
     test('another run keeps the new writes, also without the state directory or while the host is stopped', async () => {
       expectExit(await cluster.etcdctl(['put', 'key', 'after the rebuild']), 0);
       expectExit(await rebuild(confirmed), 0, 'nothing was changed');
+      expectExit(await rebuild(['--until', '2', ...confirmed]), 6, /already rebuilt from revision \d/);
       expectExit(await rebuild(confirmed, inDir('absent')), 6, 'still responds');
       expect(await storedValue()).toBe('after the rebuild');
       await cluster.killEverything();

@@ -28,6 +28,7 @@ test('restore --without skips an unreachable node and bumps the revision for Kub
   const outcome = await world.restore('--without', 'etcd2');
   expect(outcome.code, describeOutcome(outcome)).toBe(3);
   expect(outcome.stderr).toMatch(/raised by 10000000\d\d/);
+  expect(outcome.stderr).not.toContain('run the same command again');
   await world.healing.waitUntilHealthy(30_000, others);
   const status = await world.healing.status(others[0]!);
   expect(BigInt(status!.revision)).toBeGreaterThan(1_000_000_000n);

@@ -57,6 +57,7 @@ test('an interrupted restore of Patroni keys resumes with the same command, and 
   expect(killed.signal).toBe('SIGKILL');
   expect(killed.stderr).toContain('/service/db/ (leader now: pg2; in the restored data: pg1)');
   expect(killed.stderr).not.toContain('from another cluster');
+  expectExit(await world.restore('--exact'), 6, 'started without --exact');
   expectExit(await world.restore(), 0, 'patronictl resume db');
   expect(await get('/service/db/leader')).toBe('');
   expect(await get('/service/db/config')).toBe('{"ttl":30,"pause":true}');
@@ -69,4 +70,14 @@ test('restore undo --exact returns the leader key and the configuration unchange
   expect(undone.stderr).not.toContain('patronictl resume');
   expect(await get('/service/db/leader')).toBe('pg2');
   expect(await get('/service/db/config')).toBe('{"ttl":30}');
+});
+
+test('an interrupted --exact restore is not resumed without that option, and its rollback keeps the leader', async () => {
+  await world.interruptAt(
+    ['restore', world.file, '--exact', '--yes', '--confirm', 'test'],
+    'Prepare the restored',
+  );
+  expectExit(await world.restore(), 6, 'started with --exact', 'restore undo');
+  expectExit(await world.undo(), 0);
+  expect(await get('/service/db/leader')).toBe('pg2');
 });

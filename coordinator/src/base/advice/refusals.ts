@@ -55,7 +55,7 @@ export const refusals = {
     next: 'pass the file that backup init wrote with --recovery-file, and S3 credentials with --credentials-file',
   }),
   restoreRebuilt: ({ hasS3 = true, hasLog }: { hasS3?: boolean; hasLog?: boolean | undefined } = {}) => ({
-    next: `${coordinator()} restore ${hasS3 ? `s3:latest${hasLog ? ' --until end' : ''} --recovery-file FILE` : 'FILE'}`,
+    next: `${coordinator()} restore ${hasS3 ? `s3:latest${hasLog ? ' --until end' : ''} --recovery-file FILE` : 'FILE'}${hasS3 ? '\nif rebuild --recovery-file was interrupted, run it again instead, with the same --until and --from' : ''}`,
   }),
   hostReinstalled: ({ node }: AdviceContext) => ({ next: ifHostReinstalled(node) }),
   foreignData: ({ node, dataDir }: { node: string; dataDir: string }) => ({

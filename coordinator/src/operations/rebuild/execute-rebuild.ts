@@ -1,4 +1,5 @@
 /** Runs one stage of `rebuild --recovery-file` by calling the operation that the corresponding command uses. */
+
 import type { CommandContext } from '../../base/context.js';
 import { openCluster } from '../../cluster/record/open-cluster.js';
 import { loggedActions } from '../../store/audit/logged-actions.js';
@@ -20,6 +21,7 @@ import { guarded, type StageGuard } from '../runner/run-stages.js';
 import { createLostFile } from './lost-files.js';
 import { forgetEffect, type RebuildStage, type RecoveryPoint } from './plan/plan-rebuild.js';
 import { bucketRequest, refuseMovedPoint } from './recovery-point.js';
+import { rebuildAliases } from './refuse-other-point.js';
 import type { RebuildRequest } from './request.js';
 
 export interface Restored {
@@ -99,12 +101,21 @@ async function withRecoveredFile<T>(
 
 async function restore(
   context: CommandContext,
-  { exact, timeoutMs }: RebuildRequest,
+  rebuild: RebuildRequest,
   path: string,
   guard: StageGuard,
 ): Promise<Restored> {
   const file = await context.progress.phase('Read the snapshot', () => readRestorable(path));
-  const request = { file, exact, timeoutMs, without: [], bumpRevision: undefined, skipHashCheck: false };
+  const { exact, timeoutMs } = rebuild;
+  const request = {
+    ...rebuildAliases(rebuild),
+    file,
+    exact,
+    timeoutMs,
+    without: [],
+    bumpRevision: undefined,
+    skipHashCheck: false,
+  };
   const outcome = await runChange(
     context,
     new RestoreChange(context, request),

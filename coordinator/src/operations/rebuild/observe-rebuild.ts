@@ -11,9 +11,10 @@ import { readLostCluster } from '../../cluster/record/finished-record.js';
 import { type Cluster, readCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
 import { MemoryState } from '../../store/state/memory-state.js';
 import type { ClusterRecord } from '../../store/state/records.js';
+import { StateDir } from '../../store/state/state-dir.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { inspectHosts } from '../converge/inspect-hosts.js';
-import { isOnNewHosts } from '../recovery/from-snapshot/record.js';
+import { isOnNewHosts, readStartedWith } from '../recovery/from-snapshot/record.js';
 import {
   forgetHosts,
   forgetSteps,
@@ -27,6 +28,7 @@ import { observeLostFiles } from './lost-files.js';
 import { previewTopology, refuseOtherBucket } from './new-topology.js';
 import type { LostFacts, RebuildFacts } from './plan/plan-rebuild.js';
 import { findRecoveryPoint } from './recovery-point.js';
+import { refuseOtherPoint } from './refuse-other-point.js';
 import type { RebuildRequest } from './request.js';
 
 export async function observeRebuild(
@@ -58,6 +60,8 @@ async function observeCluster(
     // The last step of a restore clears the operation in the record first, and then resumes the agents.
     const isFinished =
       record.underWay === undefined && generations.every((each) => each >= record.generation);
+    const started = await readStartedWith(await StateDir.open(context.stateDir), record.bootstrapId);
+    refuseOtherPoint(started, request, isFinished);
     return { kind: isFinished ? 'rebuilt' : 'restoring', cluster: cluster.topology.name };
   }
   const lost = lostRecord({ cluster, record, lost: undefined, alive });

@@ -25,10 +25,11 @@ export class MissingState extends Failure {
 
   constructor(path: string) {
     const ifNew = `to create a cluster: ${coordinator()} apply -f cluster.yaml --converge --package FILE\nor select an existing state directory with --state DIR (or COORDINATOR_STATE)`;
+    const ifClusterLost = `if every host is lost too: ${coordinator()} rebuild --recovery-file FILE --credentials-file FILE --package FILE`;
     super({
       exit: 'usage',
       what: `there is no coordinator state in ${path}`,
-      next: [ifNew, ...lostStateSteps].join('\n'),
+      next: [ifNew, ifClusterLost, ...lostStateSteps].join('\n'),
     });
   }
 }

@@ -3,6 +3,7 @@
 import { coordinator, storedCommand } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusals } from '../../../base/advice/refusals.js';
+import { runAgain } from '../../../base/advice/retry.js';
 import type { View } from '../../../base/view.js';
 import { failedAgentNotes } from '../../../cluster/agents/ask-agents.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
@@ -98,7 +99,10 @@ export function restoredView(
         (name) =>
           `${name} was ${operation.kind === 'undo' ? 'rolled back' : 'restored'} but is not healthy: ${refusals.memberUnhealthy({ node: name }).next}`,
       ),
-      ...failedAgentNotes(missed, 'was not notified and still uses its previous configuration'),
+      // The usual advice is to repeat the command, which would restore again and discard the new writes.
+      ...failedAgentNotes(missed, 'was not notified and still uses its previous configuration').filter(
+        (note) => !String(note).includes(runAgain),
+      ),
       ...(record.revisions?.repeated === true
         ? [`the revision moved backward: restart ${watchingClients} now, including any that kept running`]
         : []),

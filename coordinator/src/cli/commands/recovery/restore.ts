@@ -8,11 +8,24 @@ import type { View } from '../../../base/view.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { type AfterSnapshot, archivedAfter } from '../../../operations/backup/history/after-snapshot.js';
 import type { UntilRequest } from '../../../operations/backup/history/failures.js';
-import { type ResolvedUntil, withPointInTime } from '../../../operations/backup/history/point-in-time.js';
+import {
+  type ResolvedUntil,
+  untilAliases,
+  withPointInTime,
+} from '../../../operations/backup/history/point-in-time.js';
 import type { SnapshotRequest } from '../../../operations/backup/snapshots/sources/plan/snapshot-argument.js';
 import { withSnapshotArgument } from '../../../operations/backup/snapshots/sources/resolve-snapshot.js';
 import type { RestorePlan } from '../../../operations/recovery/from-snapshot/plan/plan-restore.js';
-import { bootstrappedRecord, isOnNewHosts } from '../../../operations/recovery/from-snapshot/record.js';
+import {
+  isSamePoint,
+  requireSameExact,
+  type StartedWith,
+} from '../../../operations/recovery/from-snapshot/plan/rerun.js';
+import {
+  bootstrappedRecord,
+  isOnNewHosts,
+  readStartedWith,
+} from '../../../operations/recovery/from-snapshot/record.js';
 import {
   type RestorableFile,
   readRestorable,
@@ -30,7 +43,6 @@ import {
 } from '../../../operations/recovery/from-snapshot/run-operation.js';
 import { undoChange } from '../../../operations/recovery/from-snapshot/undo-change.js';
 import { declined, runChange } from '../../../operations/runner/run-change.js';
-import { readAuditLog } from '../../../store/audit/audit-log.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { unfinishedMigration } from '../../../store/state/migration-record.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
@@ -75,20 +87,19 @@ async function restoreSnapshot(
   const { argument } = request;
   const alias = /^(s3:)?latest$/.test(argument) && !existsSync(argument) ? argument : undefined;
   // By now, the alias may refer to another snapshot, or the node that stores the snapshot may be unreachable.
-  if (alias !== undefined && alias === (await interruptedAlias(cluster.state, record))) {
+  if (alias !== undefined && (await isInterrupted(cluster.state, alias))) {
     context.terminal.show(
       `resuming the interrupted restore with the snapshot that was ${alias} when it began`,
     );
-    return resumeRestore(context, flags.timeoutMs);
+    return resumeRerun(context, flags);
   }
   const canUndo = record === undefined || !(await isOnNewHosts(cluster.state, record.bootstrapId));
   return withSnapshotArgument(context, cluster, request, async ({ name, sha256, listing, withFile }) => {
     // The nodes already have the snapshot of an interrupted restore, so resuming needs no download.
-    if (sha256 !== undefined && isRerun(record, name, sha256, canUndo))
-      return resumeRestore(context, flags.timeoutMs);
+    if (sha256 !== undefined && isRerun(record, name, sha256, canUndo)) return resumeRerun(context, flags);
     return withFile(async (path) => {
       const file = await context.progress.phase('Read the snapshot', () => readRestorable(path));
-      if (isRerun(record, name, file.sha256, canUndo)) return resumeRestore(context, flags.timeoutMs);
+      if (isRerun(record, name, file.sha256, canUndo)) return resumeRerun(context, flags);
       pinArgument(argument, name);
       const revision = Number(file.backend.revision);
       const after = await archivedAfter(cluster, { argument: name, sha256: file.sha256, revision, listing });
@@ -104,27 +115,34 @@ async function restoreUntil(
   flags: Options<'restore'>,
 ): Promise<View> {
   const cluster = await openCluster(context.stateDir);
-  const alias = `${request.argument ?? ''} --until ${request.until.typed}`.trim();
-  if (
-    !flags.dryRun &&
-    alias === (await interruptedAlias(cluster.state, await readClusterRecord(cluster.state)))
-  ) {
+  const aliases = untilAliases(request);
+  if (!flags.dryRun && (await isInterrupted(cluster.state, aliases.alias))) {
     context.terminal.show('resuming the interrupted restore with the revision that it began with');
-    return resumeRestore(context, flags.timeoutMs);
+    return resumeRerun(context, flags);
   }
   await restorableRecord(cluster);
   return withPointInTime(context, cluster, request, async ({ name, path, until }) => {
     const file = await context.progress.phase('Read the snapshot', () => readRestorable(path));
-    const view = await restoreFrom(context, cluster, name, file, { ...flags, alias }, { until });
-    const next = flags.dryRun ? [nextStep(withoutDryRun())] : [];
-    return { ...view, document: { ...view.document!, until }, notes: [...(view.notes ?? []), ...next] };
+    const view = await restoreFrom(context, cluster, name, file, { ...flags, ...aliases }, { until });
+    return { ...view, document: { ...view.document!, until } };
   });
 }
 
-async function interruptedAlias(state: StateDir, record: ClusterRecord | undefined): Promise<unknown> {
-  if (record?.underWay === undefined) return undefined;
-  const { records } = await readAuditLog(state);
-  return records.find(({ id }) => id === record.underWay?.id)?.before?.alias;
+async function isInterrupted(state: StateDir, alias: string): Promise<boolean> {
+  const record = await readClusterRecord(state);
+  return isSamePoint(await readStartedWith(state, record?.underWay?.id), alias);
+}
+
+/** Resumes because the interrupted command was repeated, as opposed to `--resume`. */
+async function resumeRerun(
+  context: CommandContext,
+  { exact, timeoutMs }: Pick<Options<'restore'>, 'exact' | 'timeoutMs'>,
+): Promise<View> {
+  const state = await StateDir.open(context.stateDir);
+  const record = await bootstrappedRecord(state);
+  const canUndo = !isUndoing(record) && !(await isOnNewHosts(state, record.bootstrapId));
+  requireSameExact(await readStartedWith(state, record.underWay?.id), exact, canUndo);
+  return resumeRestore(context, timeoutMs);
 }
 
 /** Whether a restore of this snapshot was interrupted. Throws Failure if the interrupted restore used another one. */
@@ -148,7 +166,7 @@ async function restoreFrom(
   cluster: Cluster,
   path: string,
   file: RestorableFile,
-  flags: Options<'restore'> & { readonly alias: string | undefined },
+  flags: Options<'restore'> & Pick<StartedWith, 'alias' | 'pinnedAlias'>,
   { until, omitted, lines = [] }: Partial<AfterSnapshot> & { readonly until?: ResolvedUntil },
 ): Promise<View> {
   const { sha256, bytes, seal } = file;
@@ -177,7 +195,11 @@ async function restoreFrom(
       ...(omitted && { omitted }),
     },
     table: preview(plan, observed),
-    notes: ['a copy of the snapshot remains on these nodes', ...notes],
+    notes: [
+      'a copy of the snapshot remains on these nodes',
+      ...notes,
+      ...(flags.dryRun ? [nextStep(withoutDryRun())] : []),
+    ],
   };
 }
 
@@ -249,7 +271,7 @@ export async function restoreUndo(context: CommandContext, flags: Options<'resto
     });
   }
   if (isUndoing(record) && flags.without.length === 0 && !flags.dryRun)
-    return resumeRestore(context, flags.timeoutMs);
+    return flags.resume ? resumeRestore(context, flags.timeoutMs) : resumeRerun(context, flags);
   const outcome = await runChange(context, undoChange(context, flags), { ...flags, preview: undoPlanText });
   const { plan, observed, notes } = outcome;
   if (outcome.kind === 'done') return restoredView(observed.cluster, outcome.result);
@@ -262,6 +284,6 @@ export async function restoreUndo(context: CommandContext, flags: Options<'resto
       operation: observed.of,
     },
     table: undoPlanText(plan, observed),
-    notes,
+    notes: [...notes, ...(flags.dryRun ? [nextStep(withoutDryRun())] : [])],
   };
 }

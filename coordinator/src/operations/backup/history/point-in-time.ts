@@ -83,7 +83,17 @@ function pinState(
 
 /** Keeps suggested commands from repeating an age, which would mean a later time by then. */
 export function pinTime(until: Moment): void {
-  if (until.kind === 'time') pinOption('--until', new Date(until.atMs).toISOString().replace('.000', ''));
+  if (until.kind === 'time') pinOption('--until', pinnedText(until));
+}
+
+/** Identifies a request in the audit log, both as typed and as `pinTime` repeats it. */
+export function untilAliases({ argument = '', until }: UntilRequest): { alias: string; pinnedAlias: string } {
+  const aliasOf = (point: string): string => `${argument} --until ${point}`.trim();
+  return { alias: aliasOf(until.typed), pinnedAlias: aliasOf(pinnedText(until)) };
+}
+
+function pinnedText(until: Moment): string {
+  return until.kind === 'time' ? new Date(until.atMs).toISOString().replace('.000', '') : until.typed;
 }
 
 export function resolvedUntil({ typed }: Moment, revision: number, { resolvedMs }: Point): ResolvedUntil {

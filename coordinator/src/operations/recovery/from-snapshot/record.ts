@@ -2,6 +2,7 @@
  * Builds the cluster record for running or undoing a restore. The record describes the target cluster, the previous
  * clusters and the operation in progress. It is written atomically to a single file before any agent is notified.
  */
+
 import { randomBytes } from 'node:crypto';
 import { bootstrapMemberId, clusterIdOf } from '@etcd-agent/etcd';
 import { type ClusterOperation, type PreviousCluster, previousClustersMax } from '@etcd-agent/protocol';
@@ -9,9 +10,11 @@ import { coordinator } from '../../../base/advice/coordinator.js';
 import { Failure } from '../../../base/failure.js';
 import { recordFileBefore } from '../../../cluster/record/cluster-record.js';
 import { readClusterRecord } from '../../../cluster/record/open-cluster.js';
+import { readAuditLog } from '../../../store/audit/audit-log.js';
 import { type ClusterRecord, clusterRecordSchema } from '../../../store/state/records.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
+import type { StartedWith } from './plan/rerun.js';
 
 type Undigested = Omit<ClusterRecord, 'generation' | 'specsSha256' | 'settingsSha256'>;
 
@@ -150,4 +153,11 @@ export function hasMovedSince(
     ({ name, peerURL }) =>
       !unwanted.includes(name) && members.some((old) => old.name === name && !old.peerURLs.includes(peerURL)),
   );
+}
+
+/** Returns no choices if there is no operation, or if the audit log lacks it. */
+export async function readStartedWith(state: StateDir, operation: string | undefined): Promise<StartedWith> {
+  if (operation === undefined) return {};
+  const { records } = await readAuditLog(state);
+  return records.find(({ id }) => id === operation)?.before ?? {};
 }

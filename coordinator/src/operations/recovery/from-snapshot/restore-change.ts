@@ -28,6 +28,7 @@ import { authWarnings, requireLoginUser } from './plan/authentication.js';
 import type { RestoreEtcd } from './plan/choose-etcd.js';
 import type { RestoreFacts, RestorePlan } from './plan/plan-restore.js';
 import { requireRestorable } from './plan/plan-restore.js';
+import type { StartedWith } from './plan/rerun.js';
 import { revisionsAfter, stopWatchersFirst } from './plan/revisions.js';
 import { editRecord, type RestorableFile, withEdits } from './restorable-file.js';
 import { recordAuth, restoreCluster } from './restore-cluster.js';
@@ -36,10 +37,8 @@ import type { OperationResult } from './run-operation.js';
 import { auditOperation, restoreCommand } from './run-operation.js';
 import { resendWhereMissing, sendAndTest } from './send-and-test.js';
 
-export interface FileRestore {
+export interface FileRestore extends Pick<StartedWith, 'alias' | 'pinnedAlias'> {
   readonly file: RestorableFile;
-  /** The argument as typed, if it is `latest`, `s3:latest` or `--until`. A rerun finds it in the audit log. */
-  readonly alias?: string | undefined;
   readonly without: readonly string[];
   readonly bumpRevision: number | undefined;
   readonly skipHashCheck: boolean;
@@ -150,6 +149,9 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
         losses,
         snapshot: this.request.file.sha256,
         alias: this.request.alias,
+        pinnedAlias: this.request.pinnedAlias,
+        exact: this.request.exact,
+        restoredRevision: this.request.file.backend.revision,
       },
       resume: restoreCommand,
       confirmation: { question, name },

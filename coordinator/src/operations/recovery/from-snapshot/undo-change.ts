@@ -70,7 +70,13 @@ export function undoChange(
     outline({ nodes, steps, losses, goesBack }, { cluster, record, of }) {
       const { name } = cluster.topology;
       const question = `${goesBack ? stopWatchersFirst : ''}This undoes the restore: ${name} will revert to the data it had before the restore.`;
-      const before = { clusterId: record.clusterId, generation: record.generation, losses, undoes: of };
+      const before = {
+        clusterId: record.clusterId,
+        generation: record.generation,
+        losses,
+        undoes: of,
+        exact,
+      };
       return { nodes, steps, before, resume: restoreCommand, confirmation: { question, name } };
     },
     async rehearse({ nodes }, { cluster, reached, switchTo }) {

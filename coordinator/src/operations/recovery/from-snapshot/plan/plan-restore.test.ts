@@ -68,7 +68,7 @@ describe('a restore', () => {
     expect(refuses(replaced(silent))).toMatch(/^no route to etcd2 -> .*--without etcd2/);
     const plan = restores(replaced(silent, { without: ['etcd2'] }));
     expect(plan.nodes).toEqual(['etcd0', 'etcd1']);
-    expect(plan.steps.at(-1)).toBe('etcd2 rejoins automatically when it is back online');
+    expect(plan.steps.at(-1)).toBe('etcd2 rejoins once it is back online and you run restore --resume');
     expect(plan.warnings.join()).toMatch(/2-member cluster cannot tolerate/);
   });
 

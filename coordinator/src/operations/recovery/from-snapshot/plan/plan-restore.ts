@@ -146,7 +146,7 @@ export function planRestore(
         : [`switch to etcd ${facts.switchesTo}, as specified in the topology`]),
       `restore the snapshot on each node as a ${nodes.length}-member cluster with new IDs${bumpRevision === 0 ? '' : `; raise the revision ${raised} and mark it as compacted`}`,
       'start all members, test a write through each and compare their keys',
-      ...facts.without.map((name) => `${name} rejoins automatically when it is back online`),
+      ...facts.without.map((name) => `${name} rejoins once it is back online and you run restore --resume`),
     ],
   };
 }
