@@ -25,12 +25,12 @@ it('a slow agent is not treated as a host that is down or has moved', () => {
   expect(advice).not.toMatch(/back online|new addresses/);
 });
 
-it("the recover command's plan and result promise no snapshot of a surviving node whose etcd does not start", () => {
+it("the recover command's plan and result promise no snapshot of a surviving node whose log cannot be applied", () => {
   const survivors = [node(0, 5, { committed: 90 }), node(1, 5, { committed: 80, etcd: 'stopped' })];
   const plan = planRecover(
     situation([...survivors, ...[2, 3, 4].map((at) => node(at, 5, 'wiped'))]),
   ) as Recovery;
-  expect(recoveryScreen('c1', plan)).toContain('skip etcd1 if etcd does not start there');
+  expect(recoveryScreen('c1', plan)).toContain('skip etcd1 if the log cannot be applied');
   expect(savedSurvivorNotes(plan, [{ node: 'etcd0', file: '/etcd0.db' }])).toEqual([
     expect.stringMatching(/^saved a snapshot of etcd0 for/),
     expect.stringMatching(/^warning: no snapshot of etcd1 was saved/),
