@@ -83,7 +83,8 @@ async function expectGrowth(from: number, to: number, names: readonly string[] =
     async () => {
       const joined = join(nodes.slice(from, to), nodes.slice(0, to));
       for (const node of wiped) {
-        await waitFor('a new member', async () => (await world.list())!.length > from, 60_000, 50);
+        // This wait also covers starting the agents and the bootstrap's checks.
+        await waitFor('a new member', async () => (await world.list())!.length > from, 240_000, 50);
         await wipe(node, 'killed');
       }
       await joined;
