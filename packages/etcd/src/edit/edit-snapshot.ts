@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto';
 import { readBackend } from '../disk/backend.js';
 import { BoltFile, type ReadAt } from '../disk/bolt.js';
+import { readCompaction } from '../history/compaction.js';
 import { encodeMessage, Message } from '../protobuf.js';
 import { appendEntries, type NewEntry, type Overlay, withOverlay } from './append-entries.js';
 
@@ -22,7 +23,7 @@ const chunkBytes = 1024 * 1024;
 /** Each key may appear in only one edit. The result has a checksum, and depends only on the arguments. */
 export async function editSnapshot(readAt: ReadAt, edits: readonly KeyEdit[]): Promise<EditedSnapshot> {
   const file = await BoltFile.open(readAt);
-  const revision = (await currentRevision(readAt, file)) + 1n;
+  const revision = (await currentRevision(readAt)) + 1n;
   const stored = await storedRecords(file, edits);
   const entries = edits
     .filter(({ kind, key }) => kind === 'put' || stored.has(hex(key)))
@@ -31,10 +32,9 @@ export async function editSnapshot(readAt: ReadAt, edits: readonly KeyEdit[]): P
 }
 
 /** An unfinished compaction may already have removed the newest record. */
-async function currentRevision(readAt: ReadAt, file: BoltFile): Promise<bigint> {
+async function currentRevision(readAt: ReadAt): Promise<bigint> {
   const revision = BigInt((await readBackend(readAt)).revision);
-  const scheduled = await file.get((await file.bucket('meta'))!, 'scheduledCompactRev');
-  const compacted = scheduled === undefined ? 0n : Buffer.from(scheduled).readBigUInt64BE();
+  const compacted = BigInt((await readCompaction(readAt)).scheduled);
   return compacted > revision ? compacted : revision;
 }
 
