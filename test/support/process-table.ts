@@ -26,7 +26,7 @@ export function processesOf(dir: string): ProcessView[] {
           .split(dir)
           .slice(1)
           .some((after) => !/^[\w.-]/.test(after));
-      if (!isRunning(Number(name)) || !(names(command) || environment.some(names))) return [];
+      if (!(names(command) || environment.some(names)) || !isRunning(Number(name))) return [];
       const dataDir = environment.find((each) => each.startsWith('ETCD_DATA_DIR='))?.slice(14);
       return [{ pid: Number(name), command, dataDir }];
     });
