@@ -115,13 +115,13 @@ describe('the command line', () => {
     'events --follow',
     'explain etcd0',
     'state export f',
-  ])('%s without a state directory suggests init and exits 2', async (command) => {
+  ])('%s without a state directory suggests apply --converge and exits 2', async (command) => {
     const outcome = await coordinator(['--state', join(cluster.dir, 'nowhere'), ...command.split(' ')]);
     expectFailure(
       outcome,
       2,
       /^error: there is no coordinator state in \S+nowhere$/m,
-      /^ {2}next: {2}coordinator --state \S+ init -f /m,
+      /^ {2}next: {2}to create a cluster: coordinator --state \S+ apply -f cluster\.yaml --converge /m,
     );
     expect(existsSync(join(cluster.dir, 'nowhere'))).toBe(false);
   });
