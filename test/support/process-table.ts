@@ -32,6 +32,14 @@ export function processesOf(dir: string): ProcessView[] {
     });
 }
 
+/** Lists the running processes with this ETCD_DATA_DIR. Tests poll it, so it reads only one file per process. */
+export function pidsWithDataDir(dataDir: string): number[] {
+  return readdirSync('/proc')
+    .filter((name) => /^\d+$/.test(name) && readProc(name, 'environ').includes(`ETCD_DATA_DIR=${dataDir}\0`))
+    .map(Number)
+    .filter(isRunning);
+}
+
 /**
  * False for a zombie, which has exited but has not been reaped. True if the main thread is a zombie while other threads
  * are still exiting, because the process may still hold its ports.

@@ -4,7 +4,7 @@ import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync
 import { join } from 'node:path';
 import { agentCore } from '@etcd-agent/agent';
 import { acceptsConnections, linuxFiles } from '@etcd-agent/platform';
-import { isRunning, kill, killAndWait, processesOf } from './process-table.js';
+import { isRunning, kill, killAndWait, pidsWithDataDir } from './process-table.js';
 import { type Outcome, programs, type RunOptions, runProgram } from './programs.js';
 import { waitFor } from './wait.js';
 
@@ -162,9 +162,7 @@ export class TestNode {
 
   /** The PIDs of all etcd processes that use this node's data directory, including unrecorded ones. */
   etcdPids(): number[] {
-    return processesOf(this.dir)
-      .filter(({ dataDir }) => dataDir === this.dataDir)
-      .map(({ pid }) => pid);
+    return pidsWithDataDir(this.dataDir);
   }
 
   async killEtcd(): Promise<void> {

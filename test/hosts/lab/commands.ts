@@ -21,6 +21,7 @@ export interface CommandOptions {
 
 /** Keeps the developer's environment out of the hosts. */
 export const cleanEnvironment = {
+  ETCD_AGENT_TEST_COMMAND_LOG: process.env.ETCD_AGENT_TEST_COMMAND_LOG ?? '',
   PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
   LANG: 'C.UTF-8',
   HOME: '/root',
