@@ -24,6 +24,8 @@ export class TestNode {
   readonly logFile: string;
   /** Replaced to run the agent of an earlier release, or the launcher of a package. */
   agentProgram: string = programs.agent;
+  /** Overrides packages/protocol/src/timers.ts from the agent's next start. */
+  timers = 'alarmPollMs=5000';
   private agent: number | undefined;
   private listensOn = '';
 
@@ -100,7 +102,7 @@ export class TestNode {
         : [this.agentProgram];
       const child = spawn(command, [...first, 'run', '--config', this.configFile], {
         stdio: ['ignore', log, log],
-        env: { PATH: process.env.PATH, HOME: this.dir, ...env },
+        env: { PATH: process.env.PATH, HOME: this.dir, ETCD_AGENT_TEST_TIMERS: this.timers, ...env },
       });
       child.unref();
       this.agent = child.pid!;
