@@ -1,23 +1,27 @@
-/** Temporary etcds and uploaded binaries are unprivileged and expendable under the packaged agent. The tests run in order. */
+/** Runs temporary etcds, uploaded binaries and webhooks from the packaged agent's sandbox. The tests run in order. */
+
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { StoredSnapshot } from '@etcd-agent/protocol';
-import { expect, test } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
+import { needs } from '../tools/needs.js';
 import { fromPackage, type Host } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { enrol, waitForAgentPort } from './lab/operator.js';
+import { initialiseWith, startAgents } from './lab/operator.js';
 import { runSlow } from './lab/packages.js';
 import { runDir } from './lab/paths.js';
 import { mainPid, property } from './lab/services.js';
+import { WebhookReceiver } from './lab/webhook.js';
 
 const snapshots = '/srv/private/snapshots';
-const patience = { timeout: 120_000, interval: 500 };
+const patience = { timeout: 120_000, interval: 1_000 };
 const normal = /^etcd 1000 0 (none: prio \d|best-effort: prio 4) /;
 const low = /^etcd 1000 10 best-effort: prio 7 /;
 
-await hostSuite(recordRuns, defineTests, { names: ['etcd0'], equip: () => fromPackage });
+if (needs('etcd 3.6.18'))
+  await hostSuite(recordRuns, defineTests, { names: ['etcd0'], equip: () => fromPackage });
 
 /** Most runs are too short to observe, so each unit first records its user, OOM score, priorities and command. */
 function recordRuns(host: Host): void {
@@ -43,10 +47,8 @@ function defineTests(lab: Lab): void {
   const isRunning = async (pid: string) => (await host.run('test', '-e', `/proc/${pid}`)).code === 0;
   const kill = (pid: string | number) => host.must('sh', '-c', `kill -KILL ${pid}`);
 
-  async function succeed(...args: string[]): Promise<void> {
-    const { code, stderr } = await lab.coordinator(args, { timeoutMs: 300_000 });
-    expect(code, stderr).toBe(0);
-  }
+  const receiver = new WebhookReceiver();
+  beforeAll(() => receiver.start());
 
   function expectRuns(command: string, conditions: RegExp): void {
     const lines = readFileSync(host.path('/srv/runs'), 'utf8').split('\n');
@@ -63,7 +65,7 @@ function defineTests(lab: Lab): void {
   /** Suspends the next temporary etcd whose command line matches, and returns its PID. */
   async function suspend(pattern: string): Promise<string> {
     const find = `grep -lsa -e '${pattern}' /proc/[0-9]*/cmdline | cut -d/ -f3`;
-    const script = `until pid=$(${find}); kill -STOP $pid 2>/dev/null; do sleep 0.01; done; echo $pid`;
+    const script = `until pid=$(${find}); kill -STOP $pid 2>/dev/null; do sleep 0.03; done; echo $pid`;
     return (await runSlow(host, 'sh', '-c', script)).trim();
   }
   const suspendTestRestore = () => suspend('name=tria[l].--data-dir');
@@ -74,20 +76,14 @@ function defineTests(lab: Lab): void {
       '-c',
       'install -m 666 /dev/null /srv/runs; mkdir -m 700 /srv/private; rm -f /usr/bin/etcd',
     );
-    const cluster = {
-      name: 'temporary',
-      nodes: [{ name: host.name, address: host.address }],
-      pki: { key: { algo: 'ecdsa', size: 256 } },
+    await initialiseWith(lab, [host], {
+      webhook: receiver.settings,
       etcd: { install: { from: 'file', ...etcdArchive(runDir, '3.6.18') } },
       snapshots: { every: '10s', keep: 100, minFreeBytes: 0, continuous: true, dir: snapshots },
-    };
-    writeFileSync(topology, JSON.stringify(cluster));
-    await succeed('init', '-f', topology);
-    await host.must('systemctl', 'enable', '--now', 'etcd-agent');
-    await waitForAgentPort(host);
-    await enrol(lab, host);
-    await succeed('etcd', 'install');
-    await succeed('bootstrap', '--yes');
+    });
+    await startAgents(lab);
+    await lab.expect(0, 'etcd', 'install');
+    await lab.expect(0, 'bootstrap', '--yes');
     for (const command of [
       'unpacked/etcd" "--version"',
       'current/etcd" "--version"',
@@ -148,14 +144,41 @@ function defineTests(lab: Lab): void {
 
   test("an operator's point-in-time restore is unprivileged, and has normal priority", async () => {
     writeFileSync(topology, readFileSync(topology, 'utf8').replace('"10s"', '"6h"'));
-    await succeed('apply', '-f', topology, '--converge', '--yes');
+    await lab.expect(0, 'apply', '-f', topology, '--converge', '--yes');
     const dryRun = () => lab.coordinator(['restore', '--until', 'end', '--dry-run']);
     // A last scheduled test may still be running.
     await expect.poll(dryRun, patience).toMatchObject({ code: 0 });
     expectRuns('--pre-vote', normal);
-    await succeed('snapshot', 'verify', 'latest');
+    await lab.expect(0, 'snapshot', 'verify', 'latest');
     expectRuns('etcd" "--name=trial"', normal);
-    await succeed('restore', '--until', 'end', '--yes', '--confirm', 'temporary');
+    await lab.expect(0, 'restore', '--until', 'end', '--yes', '--confirm', 'etcd-cluster');
     expectRuns('"--name=etcd0"', normal);
+  });
+
+  test('the killed test restores leave no files behind, and only root can read the snapshots', async () => {
+    const others = () =>
+      readdirSync(host.path(snapshots)).filter((name) => !/\.snapshot\.(db|json)$/.test(name));
+    await expect.poll(others, patience).toEqual(['incoming', 'log']);
+    const modes = await host.sh(`cd ${snapshots}; stat -c '%a %U:%G' . incoming log *.db | sort -u`);
+    expect(modes).toBe('600 root:root\n700 root:root');
+  });
+
+  test('the agent delivers webhooks from inside its systemd sandbox, and a hung receiver does not block an agent restart', async () => {
+    const statuses = (name: string) =>
+      receiver.received.filter(({ event }) => event === name).map(({ status }) => status);
+    await lab.expect(0, 'webhook', 'test');
+    expect(statuses('test')).toEqual(['info']);
+    await lab.expect(0, 'heal', 'pause', '--for', '1h', '--reason', 'test');
+    receiver.hangs = true;
+    await host.must('systemctl', 'stop', 'etcd');
+    await expect.poll(() => receiver.unanswered, patience).toBeGreaterThan(0);
+    await host.must('systemctl', 'stop', 'etcd-agent');
+    expect(await property(host, 'etcd-agent', 'Result')).toBe('success');
+    receiver.hangs = false;
+    await host.must('systemctl', 'start', 'etcd-agent');
+    await expect.poll(() => statuses('quorumLost').at(-1), patience).toBe('firing');
+    await host.must('systemctl', 'start', 'etcd');
+    await expect.poll(() => statuses('quorumLost').at(-1), patience).toBe('resolved');
+    expect(await journal()).not.toContain(receiver.secret);
   });
 }

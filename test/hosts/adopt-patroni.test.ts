@@ -1,22 +1,30 @@
-/** Adopts Debian's package over http and moves it to TLS, while real Patroni keeps its leader. */
+/**
+ * Adopts Debian's package over http and moves it to TLS while real Patroni keeps its leader, or Pigsty's cluster without
+ * its CA key while an application logs in through the JSON gateway.
+ */
+
 import { readFileSync } from 'node:fs';
 import { afterEach, expect, test } from 'vitest';
-import { until } from './lab/commands.js';
+import { rotating } from '../support/rotation.js';
+import { needs } from '../tools/needs.js';
 import { fromCheckout, type Host } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { patroniFile, sql, startPatroni } from './lab/patroni.js';
+import { lockRenewed, patroniFile, sql, startPatroni } from './lab/patroni.js';
 import { Adoption } from './layouts/adoption.js';
 import { withoutAgent } from './layouts/agents.js';
 import { debian } from './layouts/debian.js';
 import { copyToHost, etcdctl, mustEtcdctl } from './layouts/layout.js';
+import { pigsty } from './layouts/pigsty.js';
 import * as scenario from './layouts/scenario.js';
 
-await hostSuite(withoutAgent, adoptDebian, {
-  // Debian 13 has etcd 3.5.16, whose peer URLs cannot be switched to https.
-  release: 'bookworm',
-  equip: (name) => (name === 'etcd0' ? { ...fromCheckout, layers: ['patroni'] } : fromCheckout),
-});
+if (rotating(['debian', 'pigsty']) === 'debian')
+  await hostSuite(withoutAgent, adoptDebian, {
+    // Debian 13 has etcd 3.5.16, whose peer URLs cannot be switched to https.
+    release: 'bookworm',
+    equip: (name) => (name === 'etcd0' ? { ...fromCheckout, layers: ['patroni'] } : fromCheckout),
+  });
+else if (needs('etcd 3.6.18')) await hostSuite(withoutAgent, adoptPigsty);
 
 function adoptDebian(lab: Lab): void {
   const [database, second, third] = lab.hosts as [Host, Host, Host];
@@ -36,15 +44,6 @@ function adoptDebian(lab: Lab): void {
     return { create_revision, value, stdout };
   }
 
-  /** Waits for a cycle in which Patroni renews its lock. */
-  async function lockRenewed(): Promise<void> {
-    const since = `--since=@${Math.ceil(Date.now() / 1_000)}`;
-    await until('Patroni renews its lock', 60_000, async () => {
-      const log = await database.must('journalctl', '--unit=db', since, '--no-pager');
-      return log.includes('the leader with the lock') ? { value: true } : { notYet: log };
-    });
-  }
-
   /** While Patroni is paused, it leaves PostgreSQL and the leader key alone. */
   async function restartPatroni(): Promise<void> {
     const script = `chown -R postgres: /etc/patroni; patronictl -c $0 pause --wait; systemctl restart db
@@ -54,7 +53,7 @@ function adoptDebian(lab: Lab): void {
 
   afterEach(async ({ task }) => {
     if (leadership === undefined || task.result?.state !== 'pass') return;
-    await lockRenewed();
+    await lockRenewed(database);
     expect(await observeLeadership()).toEqual(leadership);
   });
 
@@ -62,7 +61,7 @@ function adoptDebian(lab: Lab): void {
 
   test('Patroni uses the cluster with its default timeouts', async () => {
     await startPatroni(database, httpSettings, 30);
-    await lockRenewed();
+    await lockRenewed(database);
     leadership = await observeLeadership();
   });
 
@@ -108,7 +107,7 @@ function adoptDebian(lab: Lab): void {
     await adoption.harden('etcd.plaintext.advertise');
     // It caches the member list, and keeps the idle http connection over which it fetched the new one.
     await restartPatroni();
-    await lockRenewed();
+    await lockRenewed(database);
     const log = await database.must('journalctl', '--unit=db', '--no-pager');
     expect(log.match(/(?<=Selected new etcd server )\w+/g)?.at(-1)).toBe('https');
   });
@@ -122,6 +121,47 @@ function adoptDebian(lab: Lab): void {
     await adoption.writer.verify();
     await adoption.harden('etcd.plaintext');
     expect((await etcdctl(previous, '--command-timeout=2s', 'get', 'a')).code).not.toBe(0);
+    expect(await adoption.hardeningLeft()).toEqual([]);
+  });
+}
+
+function adoptPigsty(lab: Lab): void {
+  const third = lab.host('etcd2');
+  const adoption = new Adoption(lab);
+
+  scenario.startsCluster(adoption, pigsty);
+  scenario.installsAgents(adoption, { caKeyOnHost: 0, authenticationDisabled: 0 });
+
+  test('undoing the adoption of all nodes restores the hosts and removes the etcd user account created for the agents', async () => {
+    await adoption.expect(0, ...adoption.adopt('take', '--yes'));
+    await adoption.writer.verify();
+    await adoption.expect(0, ...adoption.adopt('undo', '--yes'));
+    await scenario.expectUntaken(adoption);
+    expect(await mustEtcdctl(adoption.cluster.admin, 'user', 'list')).toBe('pg-meta\nroot\n');
+  });
+
+  scenario.takesAllAndFinishes(adoption);
+  scenario.repairsWipedMember(adoption, third);
+
+  test('after the application switches to a new certificate, the original CA is dropped and its client certificates are rejected', async () => {
+    expect(await adoption.hardeningLeft()).toEqual([
+      'etcd.clientCertificates',
+      'pki.adopted.keepCertificates',
+      'pki.adopted.trustClientCa',
+      'pki.adopted.trustPeerCa',
+    ]);
+    const previous = adoption.cluster.application;
+    const tls = await adoption.issue('patroni', '--no-cn');
+    adoption.writer.reconfigure({ ...previous, tls });
+    await adoption.harden('pki.adopted');
+    await adoption.writer.verify();
+    const withOldCertificate = { ...previous, tls: { ...previous.tls!, cacert: tls.cacert } };
+    expect((await etcdctl(withOldCertificate, 'get', '/pg/')).code).not.toBe(0);
+    expect(await adoption.hardeningLeft()).toEqual(['etcd.clientCertificates']);
+  });
+
+  test('client certificate authentication can then be enabled while the application still logs in with its password', async () => {
+    await adoption.harden('etcd.clientCertificates');
     expect(await adoption.hardeningLeft()).toEqual([]);
   });
 }

@@ -1,8 +1,10 @@
-/** The packaged `etcd-coordinator-fetch@.timer` under real systemd, enabled with the command in docs/guides/backup.md. */
+/** The coordinator's packaged timers under real systemd. The fetch timer is enabled as in docs/guides/backup.md. */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { until } from './lab/commands.js';
+import { bare } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { checkout } from './lab/paths.js';
@@ -18,7 +20,7 @@ await hostSuite(() => {}, fetchByTimer, {
   names: ['etcd0'],
   // Scheduled snapshots need etcdutl, which the etcd-server package of this release includes.
   release: 'trixie',
-  equip: () => ({ layers: [], checkout: 'no' }),
+  equip: () => ({ ...bare, layers: ['agent', 'coordinator'] }),
 });
 
 function fetchByTimer(lab: Lab): void {
@@ -44,7 +46,6 @@ pki: { key: { algo: ecdsa, size: 256 } }
 snapshots: { every: 1h, minFreeBytes: 0 }
 `,
     );
-    await replay(host, 'apt-get install -y ./etcd-coordinator_*.deb');
     await replay(host, 'coordinator apply -f cluster.yaml --converge --package etcd-agent_*.deb');
     await until('the agent has verified a snapshot', 120_000, async () => {
       const { stdout } = await host.run('coordinator', 'snapshot', 'list');
@@ -74,5 +75,21 @@ snapshots: { every: 1h, minFreeBytes: 0 }
     await host.boot();
     await logged('JOB_TYPE=start', 'JOB_RESULT=done');
     expect(await fetched()).toMatch(/\.fetched-\w+\.snapshot\.db$/);
+  });
+
+  test('the renewal timer renews short-lived certificates, and health checks keep passing', async () => {
+    await host.must('systemctl', 'stop', await unit('timer'));
+    host.write('/etc/systemd/system/etcd-coordinator-certs.timer.d/often.conf', often);
+    await host.sh(`sed -i 's/^pki: {/& expiry: 8m, caExpiry: 8760h,/' /root/cluster.yaml
+      coordinator apply -f /root/cluster.yaml
+      coordinator certs renew
+      systemctl daemon-reload
+      systemctl restart etcd-coordinator-certs.timer`);
+    const certificate = () => readFileSync(host.path('/etc/etcd/etcd.pem'), 'utf8');
+    for (let renewals = 0; renewals < 2; renewals += 1) {
+      const previous = certificate();
+      await expect.poll(certificate, { timeout: 120_000 }).not.toBe(previous);
+      await host.must('coordinator', 'health');
+    }
   });
 }
