@@ -112,6 +112,8 @@ test('a state directory with an outdated configuration version is refused, but s
     `generation ${generation + 4}, but this state directory is at generation ${generation}`,
     'refresh',
   );
+  await cluster.must(['state', 'refresh'], { stateDir: stale });
+  expect(cluster.record(stale)!.generation).toBe(generation + 4);
 
   const imported = await cluster.coordinator(['state', 'import', old, '--passphrase-file', passphraseFile], {
     stateDir: learnt,
