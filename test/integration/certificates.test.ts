@@ -37,7 +37,6 @@ async function startWorld(
 ): Promise<HealingWorld> {
   const pki = `pki: { key: { algo: ecdsa, size: 256 }${expiry === undefined ? '' : `, expiry: ${expiry}, caExpiry: ${caExpiry}`} }`;
   const world = await HealingWorld.start({
-    healing: { watch: '2s' },
     version: rotatingEtcd('3.5.30'),
     arrange: (cluster) =>
       cluster.writeTopology(readFileSync(cluster.topologyFile, 'utf8').replace(/^pki: .*$/m, pki)),
