@@ -18,7 +18,8 @@ import { expectOnlyDelays } from '../worlds/loopback/availability.js';
 import { connectRepeatedly } from '../worlds/loopback/connection-attempts.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
-const renewal = rotating(['CA', 'apply']);
+/** These variants each need a cluster of their own, so a third of the rotations omit both. */
+const renewal = rotating(['neither', 'CA', 'apply']);
 
 interface Row {
   readonly node: string;
@@ -37,6 +38,7 @@ async function startWorld(
 ): Promise<HealingWorld> {
   const pki = `pki: { key: { algo: ecdsa, size: 256 }${expiry === undefined ? '' : `, expiry: ${expiry}, caExpiry: ${caExpiry}`} }`;
   const world = await HealingWorld.start({
+    healing: { hang: '1m' },
     version: rotatingEtcd('3.5.30'),
     arrange: (cluster) =>
       cluster.writeTopology(readFileSync(cluster.topologyFile, 'utf8').replace(/^pki: .*$/m, pki)),

@@ -48,6 +48,7 @@ describe(`etcd ${version}`, () => {
 
   beforeAll(async () => {
     world = await HealingWorld.start({
+      healing: { hang: '1m' },
       version,
       arrange(cluster) {
         plain = readFileSync(cluster.topologyFile, 'utf8').replace('ecdsa, size: 256', 'rsa, size: 2048');

@@ -11,6 +11,7 @@ let all: string;
 
 beforeAll(async () => {
   world = await HealingWorld.start({
+    healing: { hang: '1m' },
     version: rotatingEtcd('3.5.30'),
     nodes: 6,
     initialNodes: 1,

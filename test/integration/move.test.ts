@@ -21,7 +21,7 @@ import { HealingWorld } from '../worlds/loopback/healing-world.js';
 let world: HealingWorld;
 
 beforeAll(async () => {
-  world = await HealingWorld.start({ version: rotatingEtcd('3.5.30') });
+  world = await HealingWorld.start({ healing: { hang: '1m' }, version: rotatingEtcd('3.5.30') });
   return () => world.close();
 });
 

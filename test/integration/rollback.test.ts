@@ -21,6 +21,7 @@ let original: string;
 function useCluster(nodes: number): void {
   beforeAll(async () => {
     world = await HealingWorld.start({
+      healing: { hang: '1m' },
       nodes,
       arrange(cluster) {
         writeFileSync(join(cluster.dir, 'sabotage'), '');

@@ -25,7 +25,7 @@ describe('a running three-member cluster', () => {
   let original: string;
 
   beforeAll(async () => {
-    world = await HealingWorld.start({ version: rotatingEtcd('3.5.30'), nodes: 3 });
+    world = await HealingWorld.start({ healing: { hang: '1m' }, version: rotatingEtcd('3.5.30'), nodes: 3 });
     original = readFileSync(world.cluster.topologyFile, 'utf8');
     return () => world.close();
   });

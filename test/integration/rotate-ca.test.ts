@@ -17,7 +17,7 @@ let world: HealingWorld;
 let app: ClientFiles;
 
 beforeAll(async () => {
-  world = await HealingWorld.start({ version: rotatingEtcd('3.5.30') });
+  world = await HealingWorld.start({ healing: { hang: '1m' }, version: rotatingEtcd('3.5.30') });
   return () => world.close();
 });
 

@@ -124,6 +124,16 @@ test.runIf(needs(...all.map((version) => `etcd ${version}` as const)))(
     }
     for (const version of all.slice(1)) {
       installBinaries(node, version);
+      if (version === '3.5.37') {
+        const plan = await cluster.must(['upgrade', '--dry-run']);
+        expect(plan.stdout).toContain('IRREVERSIBLE');
+        const unwritable = ['--snapshot', `${cluster.dir}/missing/x.db`];
+        expectExit(
+          await cluster.coordinator(['upgrade', '--dry-run', ...unwritable]),
+          2,
+          'no such directory',
+        );
+      }
       const outcome = await cluster.coordinator(
         ['upgrade', '--yes', '--snapshot', `${cluster.dir}/${version}.db`],
         { timeoutMs: 300_000 },

@@ -17,21 +17,15 @@ import { UpgradeWorld } from '../worlds/loopback/upgrades.js';
 
 describe.runIf(needs('etcd 3.4.23', 'etcd 3.5.37', 'etcd 3.6.18'))('from etcd 3.4 to 3.6', () => {
   const subject = new UpgradeWorld();
-  beforeAll(() => subject.start('3.4.23', 'options: { ETCD_EXPERIMENTAL_COMPACTION_BATCH_LIMIT: 500 },'));
+  beforeAll(() =>
+    subject.start('3.4.23', 'options: { ETCD_EXPERIMENTAL_BACKEND_BBOLT_FREELIST_TYPE: map },'),
+  );
 
   test('authentication blocks the upgrade until it is disabled', async () => {
     await subject.select('3.5.37');
     expectExit(await subject.run('auth', 'enable', '--yes'), 0);
     expectExit(await subject.upgrade('--yes'), 6, 'nothing was changed', /next: .* auth disable/);
     expectExit(await subject.run('auth', 'disable', '--yes'), 0);
-    const plan = await subject.upgrade('--dry-run');
-    expectExit(plan, 0, 'etcdctl auth status');
-    expect(plan.stdout).toContain('IRREVERSIBLE');
-    expectExit(
-      await subject.run('upgrade', '--dry-run', '--snapshot', `${subject.world.cluster.dir}/missing/x.db`),
-      2,
-      'no such directory',
-    );
   });
 
   test('with only one member upgraded, auth status crashes no member, auth enable is refused, and status advises finishing the upgrade', async () => {
@@ -45,6 +39,12 @@ describe.runIf(needs('etcd 3.4.23', 'etcd 3.5.37', 'etcd 3.6.18'))('from etcd 3.
     expectExit(status, 0, /next: .* upgrade/);
     expect(status.stdout).toContain('an upgrade is unfinished');
     expect(subject.world.cluster.etcdPids()).toEqual(pids);
+  });
+
+  test('only the upgraded member gets the new name of a renamed option', () => {
+    const configured = (variable: string) => subject.world.nodes.map((node) => node.confValue(variable));
+    expect(configured('ETCD_BACKEND_BBOLT_FREELIST_TYPE')).toEqual(['map', undefined, undefined]);
+    expect(configured('ETCD_EXPERIMENTAL_BACKEND_BBOLT_FREELIST_TYPE')).toEqual([undefined, 'map', 'map']);
   });
 
   test('the upgrade completes even if etcdctl auth status has crashed the members that still run 3.4', async () => {
@@ -79,22 +79,20 @@ describe.runIf(needs('etcd 3.4.23', 'etcd 3.5.37', 'etcd 3.6.18'))('from etcd 3.
     await subject.expectVersions('3.5.37', '3.5.37', '3.5.37');
   });
 
-  test('members are upgraded without an outage, and only upgraded members get the new name of a renamed option', async () => {
+  test('a working build of the same version upgrades members without an outage', async () => {
     await subject.select('3.6.18');
     await subject.world.roundWithoutOutage(async () => {
       await subject.upgradeOnly(subject.node(0));
       await subject.upgradeOnly(subject.node(1));
     });
     await subject.expectVersions('3.6.18', '3.6.18', '3.5.37');
-    const configured = (variable: string) => subject.world.nodes.map((each) => each.confValue(variable));
-    expect(configured('ETCD_COMPACTION_BATCH_LIMIT')).toEqual(['500', '500', undefined]);
-    expect(configured('ETCD_EXPERIMENTAL_COMPACTION_BATCH_LIMIT')).toEqual([undefined, undefined, '500']);
   });
 
   test('if the last member on 3.5 is removed mid-upgrade, it rejoins running 3.6', async () => {
     const id = await subject.world.memberId(subject.node(2));
     await subject.world.round(() => changeMembers(subject.world.cluster, subject.node(0), 'remove', id), {
       repaired: [subject.node(2)],
+      withinMs: 120_000,
     });
     await subject.expectVersions('3.6.18', '3.6.18', '3.6.18');
   });

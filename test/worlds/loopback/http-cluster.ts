@@ -36,6 +36,7 @@ export async function httpCluster(
     return stringify(document, { aliasDuplicateObjects: false });
   };
   const world = await HealingWorld.start({
+    healing: { hang: '1m' },
     version,
     nodes: count,
     arrange(cluster) {

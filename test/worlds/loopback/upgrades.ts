@@ -27,6 +27,7 @@ export class UpgradeWorld {
   /** `settings` is inserted into the topology's `etcd:` mapping. Returns a function that closes the cluster. */
   async start(version: EtcdVersion, settings = '', options: WorldOptions = {}): Promise<() => Promise<void>> {
     this.world = await HealingWorld.start({
+      healing: { hang: '1m' },
       ...options,
       version,
       arrange: (cluster) => {
