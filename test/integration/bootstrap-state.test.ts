@@ -27,7 +27,8 @@ beforeAll(async () => {
 
 test('a dry run prints the plan and changes nothing on any host', async () => {
   const dirs = [cluster.stateDir, ...cluster.nodes.map(({ dir }) => dir)];
-  const fingerprints = () => dirs.map((dir) => fingerprint(dir, /agent\.log$/));
+  // An idle agent keeps rewriting its activity file in the runtime directory.
+  const fingerprints = () => dirs.map((dir) => fingerprint(dir, /agent\.log$|(^|\/)run(\/|$)/));
   // An agent writes its startup event shortly after it starts listening.
   for (const node of cluster.nodes)
     await waitFor(`the first event of ${node.name}`, () =>
