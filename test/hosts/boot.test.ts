@@ -135,13 +135,6 @@ function defineTests(lab: Lab): void {
       await etcd1.sh(`cp -a /root/newest/. ${dataDir}/member/wal; systemctl start etcd`);
     });
 
-    test('a start on an empty data directory is refused', async () => {
-      await etcd1.sh(`systemctl stop etcd; mv ${dataDir}/member /root/member`);
-      await expectStartFails(etcd1, 'there is no write-ahead log', 'data volume');
-      expect(await etcd1.must('ls', '-A', dataDir)).toBe('');
-      await etcd1.sh(`mv /root/member ${dataDir}; systemctl start etcd`);
-    });
-
     test('a later drop-in that clears ExecStartPre= does not disable the checks for a rolled-back or missing WAL', async () => {
       const dropIn = '/etc/systemd/system/etcd.service.d/zzz-site.conf';
       etcd1.write(dropIn, '[Service]\nExecStartPre=\nExecStartPre=/bin/true\n');

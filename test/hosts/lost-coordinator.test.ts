@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
 import { etcdBinaries } from '../support/etcd-binaries.js';
 import { until, untilMatches, waitMsMax } from './lab/commands.js';
-import { bare, type Host } from './lab/host.js';
+import { fromPackage, type Host, type HostSoftware } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { slowThreshold } from './lab/operator.js';
@@ -21,7 +21,12 @@ const page = readFileSync(join(checkout, guide), 'utf8');
 const agentDir = '/var/lib/etcd-agent';
 const version = '3.5.30';
 
-await hostSuite(() => {}, reissueAndAdopt, { equip: () => ({ ...bare, layers: ['agent', 'coordinator'] }) });
+/** The operator's host runs this machine's openssl, which crashes with the libraries of Debian 13. */
+const operatorHost: HostSoftware = { layers: ['agent', 'coordinator'], checkout: 'no', release: 'bookworm' };
+
+await hostSuite(() => {}, reissueAndAdopt, {
+  equip: (name) => (name === 'etcd0' ? operatorHost : fromPackage),
+});
 
 function reissueAndAdopt(lab: Lab): void {
   const [first, second] = lab.hosts as [Host, Host, Host];

@@ -133,6 +133,7 @@ export class Lab {
   private async lowerDirs({ layers, release = this.release }: HostSoftware): Promise<string> {
     // One lock per release, so that two labs can build different releases in parallel.
     const root = await withBuildLock(release, () => rootFileSystem(release));
+    if (layers.length === 0) return root;
     return withBuildLock('layers', () =>
       layered(root, layers).catch((cause: Error) => {
         if (!layers.includes('agent') && !layers.includes('coordinator')) throw cause;

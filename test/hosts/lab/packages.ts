@@ -12,8 +12,8 @@ interface AgentPackage {
   readonly version: string;
 }
 
-/** An uncached build takes two minutes on two busy cores. */
-const buildMsMax = 420_000;
+/** An uncached build takes several minutes on two busy cores. */
+const buildMsMax = 840_000;
 
 let defaultBuild: Promise<string[]> | undefined;
 
