@@ -133,7 +133,9 @@ test.runIf(needs('etcd 3.3.25'))(
     };
     await cluster.prepare();
     await apply(continuous);
-    expectExit(await cluster.bootstrap(), 6, 'supports etcd 3.4 to 3.7, not 3.3.25');
+    const refused = await cluster.bootstrap();
+    expectExit(refused, 6);
+    expect(refused.stdout + refused.stderr).toContain('supports etcd 3.4 to 3.7, not 3.3.25');
     await apply('');
     expectExit(await cluster.bootstrap(), 0);
     expectExit(await apply(continuous), 6, 'not 3.3.25');
