@@ -143,6 +143,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/integration/remote-snapshots.test.ts': 90,
   'test/integration/replay.test.ts': 200,
   'test/integration/restore-away.test.ts': 120,
+  'test/integration/restore-faults.test.ts': 100,
   'test/integration/restore-locks.test.ts': 100,
   'test/integration/restore-version.test.ts': 60,
   'test/integration/restore.test.ts': 150,

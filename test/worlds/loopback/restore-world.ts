@@ -2,7 +2,13 @@
 import { readdirSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { expect } from 'vitest';
-import type { EtcdVersion, Outcome, TestNode } from '../../support/index.js';
+import {
+  describeOutcome,
+  type EtcdVersion,
+  type Outcome,
+  type Running,
+  type TestNode,
+} from '../../support/index.js';
 import { etcdctl } from './etcd-access.js';
 import { HealingWorld } from './healing-world.js';
 
@@ -16,6 +22,9 @@ export const restorePhases = [
   'Wait until all members are healthy',
   'Resume the agents',
 ];
+
+export const snapshotKeys = 'changed\nof the snapshot\nkept/a\nof the snapshot\n';
+export const latestKeys = 'changed\nlater\nkept/a\nof the snapshot\nlater/b\nlater\n';
 
 export class RestoreWorld {
   private constructor(
@@ -115,4 +124,46 @@ export class RestoreWorld {
       expect(spec.generation).toBe(record.generation);
     }
   }
+}
+
+/**
+ * Injects a fault when the command begins the first phase, then runs `--resume` with a fault in the next phase, and
+ * so on, until a final `--resume` completes it. Also asserts that other mutating commands refuse to run and name the
+ * unfinished operation.
+ */
+export async function injectFaultAtEachPhase(
+  world: RestoreWorld,
+  args: readonly string[],
+  phases: readonly string[],
+  injectFault: (running: Running) => void | Promise<void>,
+): Promise<void> {
+  let command = args;
+  for (const phase of phases) {
+    const running = world.cluster.startCoordinator(command);
+    let injected: Promise<void> | undefined;
+    running.onLine((line) => {
+      if (line.startsWith(phase)) injected ??= Promise.resolve(injectFault(running));
+    });
+    const outcome = await running.ended;
+    expect(injected, `phase "${phase}" started: ${describeOutcome(outcome)}`).toBeDefined();
+    await injected;
+    if (outcome.code === 0) break;
+    if (phase === 'Start etcd') {
+      const others = [
+        ['bootstrap', '--yes'],
+        ['member', 'remove', 'etcd1', '--yes'],
+        ['apply', '-f', world.cluster.topologyFile],
+      ];
+      for (const other of others) {
+        const refused = await world.cluster.coordinator(other);
+        expect(refused.code, describeOutcome(refused)).toBe(6);
+        expect(refused.stderr).toMatch(
+          /has not finished: operation [0-9a-f-]{36}[\s\S]*coordinator --state \S+ restore --resume/,
+        );
+      }
+    }
+    command = ['restore', '--resume'];
+  }
+  const outcome = await world.cluster.coordinator(['restore', '--resume']);
+  expect(outcome.code, describeOutcome(outcome)).toBe(0);
 }
