@@ -105,6 +105,11 @@ test('an upload interrupted by killing the agent resumes from the partial file',
   expect(readlinkSync(join(installDir(node), 'current'))).toBe('3.5.30');
   expect(readdirSync(join(installDir(node), 'current')).sort()).toEqual(['etcd', 'etcdctl', 'source.json']);
   expect(existsSync(join(installDir(node), 'incoming'))).toBe(false);
+  const audited = readFileSync(join(cluster.stateDir, 'audit.jsonl'), 'utf8');
+  const begun = [...audited.matchAll(/"operation":"([^"]+)".*"action":"etcd install".*"nodes":\["etcd0"\]/g)];
+  expect(audited).toMatch(
+    new RegExp(`"operation":"${begun.at(-1)![1]}","event":"ended","outcome":"ok".*"version":"3\\.5\\.30"`),
+  );
 });
 
 test.runIf(needs('root'))(
@@ -190,11 +195,6 @@ test('bootstrap installs etcd on the hosts that lack it and starts the cluster w
   const pids = cluster.etcdPids();
   for (const node of cluster.nodes)
     expect(readlinkSync(`/proc/${pids[node.name]}/exe`)).toBe(join(installDir(node), '3.5.30', 'etcd'));
-  const audited = readFileSync(join(cluster.stateDir, 'audit.jsonl'), 'utf8');
-  const begun = [...audited.matchAll(/"operation":"([^"]+)".*"action":"etcd install".*"nodes":\["etcd0"\]/g)];
-  expect(audited).toMatch(
-    new RegExp(`"operation":"${begun.at(-1)![1]}","event":"ended","outcome":"ok".*"version":"3\\.5\\.30"`),
-  );
 });
 
 test('apply --converge refuses these hosts with a state directory that does not know their cluster, before creating any CA', async () => {
