@@ -15,7 +15,7 @@ import {
 import { needs } from '../tools/needs.js';
 import { eventLines } from '../worlds/loopback/agent-record.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
-import { hang, powerOff } from '../worlds/loopback/faults.js';
+import { hang } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { StreamClient } from '../worlds/loopback/stream-client.js';
 import { Writer } from '../worlds/loopback/writer.js';
@@ -25,7 +25,7 @@ describe('a running three-member cluster', () => {
   let original: string;
 
   beforeAll(async () => {
-    world = await HealingWorld.start({ healing: { hang: '1m' }, version: rotatingEtcd('3.5.30'), nodes: 3 });
+    world = await HealingWorld.start({ healing: { hang: '5m' }, version: rotatingEtcd('3.5.30'), nodes: 3 });
     original = readFileSync(world.cluster.topologyFile, 'utf8');
     return () => world.close();
   });
@@ -119,7 +119,7 @@ describe('a running three-member cluster', () => {
     const pid = untouched.etcdPid();
     const running = cluster.startCoordinator(['restart', '--yes', '--canary', canary.name, '--soak', '2m']);
     await waitFor('the soak period', () => running.stderr().includes('Watch the cluster'), 120_000);
-    await powerOff(failing);
+    hang(failing);
     expectExit(await running.ended, 3, failing.name);
     expectExit(
       await cluster.coordinator(['restart', untouched.name, '--yes']),
@@ -127,7 +127,7 @@ describe('a running three-member cluster', () => {
       `${failing.name} is not healthy`,
     );
     expect(untouched.etcdPid()).toBe(pid);
-    await failing.startAgent();
+    kill(failing.etcdPid()!, 'SIGCONT');
     await world.waitUntilHealthy(60_000);
   });
 
