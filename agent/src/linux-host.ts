@@ -14,7 +14,6 @@ import {
   etcdUnitPaths,
   type Files,
   fileSystemOf,
-  hostFacts,
   type Logger,
   linuxAccounts,
   linuxFiles,
@@ -145,7 +144,6 @@ const linuxMachine: Machine = {
   pressure,
   cpuWaitMs,
   ownCpuWaitMs,
-  facts: hostFacts,
 };
 
 async function openServices(

@@ -27,7 +27,6 @@ import {
   addCfssl,
   addFaketime,
   addStrace,
-  addSystemdInCI,
   checkProgram,
   hasCfssl,
   hasFaketime,
@@ -149,7 +148,6 @@ async function addEtcdFrom(archive) {
 async function prepareTestTools(etcds) {
   await checkProgram('openssl', 'version');
   await checkProgram('curl', '--version');
-  await addSystemdInCI();
   return prepareDebianTools(etcds);
 }
 

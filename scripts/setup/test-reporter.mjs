@@ -15,9 +15,7 @@ export default class extends DefaultReporter {
 
   onTestCaseResult(test) {
     super.onTestCaseResult(test);
-    const { state, errors = [], note } = test.result();
-    // The JSON report includes a test's metadata, but not the argument of `context.skip`.
-    if (note !== undefined) test.meta().skipReason = note;
+    const { state, errors = [] } = test.result();
     const path = relative(root, test.module.moduleId);
     const name = test.fullName.replaceAll(' > ', ' ');
     const { duration = 0 } = test.diagnostic() ?? {};

@@ -8,9 +8,8 @@ import { parse } from 'yaml';
 import { workspace } from '../support/index.js';
 import { root } from '../support/programs.js';
 import { rotatingSample } from '../support/rotation.js';
-import { needs } from '../tools/needs.js';
 import { type AlertScenario, outages, plannedWork, warnings } from '../worlds/prometheus/alert-scenarios.js';
-import { promtool } from '../worlds/prometheus/programs.js';
+import { prometheusUnavailable, promtool } from '../worlds/prometheus/programs.js';
 import { ruleTest } from '../worlds/prometheus/rule-test.js';
 import { SampledCluster } from '../worlds/prometheus/sampled-cluster.js';
 
@@ -38,7 +37,9 @@ test('every rule has a scenario in which it fires and one in which it stays sile
   expect(plannedWork.flatMap(({ fires = [] }) => fires)).toEqual([]);
 });
 
-if (needs('prometheus')) {
+const unavailable = prometheusUnavailable();
+if (unavailable !== undefined) test.skip(`promtool tests the alert rules (not run here: ${unavailable})`);
+else {
   describe.each([
     ['planned work fires no alert', plannedWork],
     ['an outage fires its alert', outages],

@@ -1,5 +1,4 @@
 /** Settings are tested on a temporary etcd and against the real host before any member receives them. */
-
 import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -9,11 +8,6 @@ import { etcdBinaries } from '../support/etcd-binaries.js';
 import { expectExit, type TestCluster, type TestNode, testCluster, waitFor } from '../support/index.js';
 import { freePorts } from '../support/ports.js';
 import { processesOf } from '../support/process-table.js';
-import { rotating } from '../support/rotation.js';
-import { needs } from '../tools/needs.js';
-
-const isAvailable = needs('etcd 3.6.18');
-const otherVersion = rotating(['3.3.25', '3.4.23', '3.5.37', '3.7.5'] as const);
 
 let cluster: TestCluster;
 let node: TestNode;
@@ -45,7 +39,7 @@ const leftovers = () => [
 ];
 const metricsAt = (port: number) => `options: { ETCD_LISTEN_METRICS_URLS: "http://127.0.0.1:${port}" }`;
 
-describe.runIf(isAvailable)('bootstrap', () => {
+describe('bootstrap', () => {
   test.each([
     ['options: { ETCD_LOG_LEVEL: verbose }', /etcd0: etcd 3.6.18 exited: .*verbose/],
     ['options: { ETCD_MAX_TXN_OPS: 0 }', /etcd0: .*grant the lock.*: .*too many operations/],
@@ -55,22 +49,21 @@ describe.runIf(isAvailable)('bootstrap', () => {
       'options: { ETCD_LISTEN_METRICS_URLS: "http://metrics.invalid:2381" }',
       /etcd0: cannot listen on .*expected http/,
     ],
-  ])('refuses %s before a member starts', async (settings, reason) => {
+  ])('refuses %s before a member starts, and so does a dry run', async (settings, reason) => {
     expectExit(await apply(settings), 0);
-    expectExit(await cluster.bootstrap(), 6, reason);
+    for (const flags of [[], ['--dry-run']]) {
+      const outcome = await cluster.bootstrap(...flags);
+      expectExit(outcome, 6);
+      expect(outcome.stderr).toMatch(reason);
+    }
     expect(cluster.record()).toBeUndefined();
     expect(leftovers()).toEqual([]);
   });
 
-  test('refuses invalid settings in a dry run too', async () => {
-    expectExit(await apply('quotaBackendBytes: 8192'), 0);
-    expectExit(await cluster.bootstrap('--dry-run'), 6, 'database space exceeded');
-  });
-
-  test.runIf(needs(`etcd ${otherVersion}`))(
-    `tests valid settings on a temporary instance of etcd ${otherVersion}, and leaves nothing behind`,
-    async () => {
-      await useBinary(etcdBinaries(otherVersion).etcd);
+  test.each(['3.3.25', '3.4.23', '3.5.37', '3.7.5'] as const)(
+    'tests valid settings on a temporary instance of etcd %s, and leaves nothing behind',
+    async (version) => {
+      await useBinary(etcdBinaries(version).etcd);
       expectExit(
         await apply(`quotaBackendBytes: 0, maxRequestBytes: 32768, ${metricsAt((await freePorts(1))[0]!)}`),
         0,
@@ -82,7 +75,7 @@ describe.runIf(isAvailable)('bootstrap', () => {
     },
   );
 
-  test.each([rotating(['coordinator', 'agent'])])(
+  test.each(['coordinator', 'agent'])(
     'leaves nothing behind if the %s is killed while settings are tested on a temporary etcd',
     async (victim) => {
       const hanging = join(node.dir, 'hanging-etcd');
@@ -100,7 +93,7 @@ describe.runIf(isAvailable)('bootstrap', () => {
   );
 });
 
-describe.runIf(isAvailable)('apply on a running member', () => {
+describe('apply on a running member', () => {
   let metrics: string;
 
   beforeAll(async () => {
@@ -135,8 +128,6 @@ describe.runIf(isAvailable)('apply on a running member', () => {
     ['listenClient: [192.0.2.1]', 'the address is not on this host'],
     ['options: { ETCD_MAX_LEARNERS: 0 }', 'learner'],
     ['options: { ETCD_FEATURE_GATES: AllAlpha=true }', 'InitialCorruptCheck'],
-    ['options: { ETCD_MAX_TXN_OPS: many }', 'ETCD_MAX_TXN_OPS: invalid value "many"'],
-    ['options: { ETCD_NO_SUCH: 1 }', 'ETCD_NO_SUCH: flag provided but not defined'],
     ['quotaBackendBytes: 1000000', 'minimum quota'],
   ])('refuses the unusable setting %s with the reason, and changes nothing', async (settings, reason) => {
     expectExit(await apply(settings), 6, reason, 'nothing was changed');

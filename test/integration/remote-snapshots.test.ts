@@ -12,20 +12,13 @@ import {
   uploadSnapshot,
 } from '@etcd-agent/offsite';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import {
-  etcdBinaries,
-  expectExit,
-  type Outcome,
-  type TestCluster,
-  testCluster,
-  waitFor,
-} from '../support/index.js';
+import { expectExit, type Outcome, type TestCluster, testCluster, waitFor } from '../support/index.js';
 import { freePorts } from '../support/ports.js';
 import { root, runProgram, startProgram } from '../support/programs.js';
-import { rotatingSample } from '../support/rotation.js';
 import { type S3Front, startS3Front } from '../support/s3-front.js';
-import { ageProgram, credentialsText, startS3Server } from '../support/s3-server.js';
-import { needs } from '../tools/needs.js';
+import { ageProgram, credentialsText, s3Missing, s3NotRun, startS3Server } from '../support/s3-server.js';
+
+const title = 'snapshots in a bucket';
 
 let cluster: TestCluster;
 let bucket: Bucket;
@@ -79,7 +72,7 @@ function expectNoPlaintext(): void {
   );
 }
 
-describe.runIf(needs('s3'))('snapshots in a bucket', () => {
+describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
   beforeAll(async () => {
     const s3 = await startS3Server();
     cluster = await testCluster({ nodes: 1 });
@@ -143,7 +136,7 @@ describe.runIf(needs('s3'))('snapshots in a bucket', () => {
       bucket.put(description, await bucket.get(keysOf(good).description, 1024 ** 2)),
   };
 
-  test.each(rotatingSample(Object.keys(damages), 2))(
+  test.each(Object.keys(damages))(
     'restore s3:latest rejects %s in the newest upload, and the error names the previous snapshot',
     async (damage) => {
       await damages[damage]!(keysOf(await uploadNewer()));
@@ -235,15 +228,16 @@ describe.runIf(needs('s3'))('snapshots in a bucket', () => {
     expect(documentOf(outcome)).toMatchObject({ path: path('NAME.db.age'), sha256: sha256Of('good.db') });
   });
 
-  test.runIf(needs('etcd 3.7.5'))('the documented age and etcdutl commands restore a snapshot', async () => {
-    const { etcd, etcdctl, etcdutl } = etcdBinaries('3.7.5');
+  test('the documented age and etcdutl commands restore a snapshot', async (context) => {
+    const { etcd, etcdctl, etcdutl } = cluster.binaries;
+    if (etcdutl === undefined) return context.skip('this etcd version has no etcdutl');
     writeFileSync(path('NAME.db.age'), await bucket.get(keysOf(good).data, 1024 ** 2));
     const page = readFileSync(join(root, 'docs/guides/offsite.md'), 'utf8');
     const documented = (name: string) =>
       new RegExp(`^ {4}${name} (--d.*|snapshot.*)$`, 'm').exec(page)![1]!.split(' ');
     const cwd = cluster.dir;
     expectExit(await runProgram(ageProgram(), documented('age'), { cwd }), 0);
-    expectExit(await runProgram(etcdutl!, documented('etcdutl'), { cwd }), 0);
+    expectExit(await runProgram(etcdutl, documented('etcdutl'), { cwd }), 0);
     const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`) as [string, string];
     const env = {
       ETCD_LISTEN_CLIENT_URLS: client,
@@ -293,12 +287,12 @@ describe.runIf(needs('s3'))('snapshots in a bucket', () => {
     });
   });
 
-  test('list prints only the newest snapshots unless --all is given', async () => {
-    for (let revision = 0; revision < 30; revision += 1)
+  test('list reads more than 1,000 objects and prints the newest unless --all is given', async () => {
+    for (let revision = 0; revision < 1_100; revision += 1)
       await bucket.put(keysOf(`20240101T000000Z-rev${revision}-etcd0`).data, Buffer.from('x'));
     const rows = async (...more: string[]) =>
       (await cluster.coordinator(['snapshot', 'list', ...more])).stdout.match(/ s3:\S+/g) ?? [];
-    expect(await rows('--all')).toHaveLength(31);
+    expect(await rows('--all')).toHaveLength(1_101);
     const newest = await rows();
     expect(newest).toHaveLength(20);
     expect(newest).toContain(` s3:${good}`);

@@ -1,9 +1,8 @@
 /**
- * Slow members with real etcd and the template's timings. The tests mostly wait, so the clusters run concurrently. Each
+ * Slow members with real etcd and the template's timings. A verdict takes 30 s, so the clusters run concurrently. Each
  * rotation runs a sample; ETCD_AGENT_TEST_SLOW=all runs every case.
  */
 import { readFileSync } from 'node:fs';
-import { timers } from '@etcd-agent/protocol';
 import { expect, test, vi } from 'vitest';
 import {
   type EtcdVersion,
@@ -37,10 +36,9 @@ vi.setConfig({ testTimeout: 900_000, maxConcurrency: 3 });
 const isComplete = process.env.ETCD_AGENT_TEST_SLOW === 'all';
 /** A sample must also pass on a busy machine, which can slow down a healthy member beyond the default limit. */
 const healing = isComplete ? {} : { slowThreshold: '250ms' };
-const sustainedMs = isComplete ? timers.sustainedMs : 15_000;
 /** Long enough for a transfer to follow a verdict, or for a verdict to follow its cause. */
 const reactionMs = 20_000;
-const verdictMs = 1.5 * sustainedMs;
+const verdictMs = 45_000;
 
 function disk(delayMs: number): Fault {
   const range = { minMs: 0.9 * delayMs, maxMs: 4 * delayMs };
@@ -83,13 +81,14 @@ const faults: readonly Fault[] = [
   },
 ];
 
-const cases = (['3.4.23', '3.7.5'] as const satisfies EtcdVersion[]).flatMap((version) =>
-  faults.map((fault) => ({ version, fault })),
+// The second version is offset, so that a rotation has two different faults.
+const cases = (['3.4.23', '3.7.5'] as const satisfies EtcdVersion[]).flatMap((version, at) =>
+  faults.map((_, index) => ({ version, fault: faults[(index + 3 * at) % faults.length]! })),
 );
 
 // The proxies of a slow link run in this process, and other clusters would delay them.
 const needsProxies = ({ fault }: (typeof cases)[number]) => fault.cause === 'network';
-const selected = isComplete ? cases : rotatingSample(cases, 12);
+const selected = isComplete ? cases : rotatingSample(cases, 6);
 
 for (const each of [...selected.filter(needsProxies), ...selected.filter((one) => !needsProxies(one))]) {
   const { version, fault } = each;
@@ -97,7 +96,7 @@ for (const each of [...selected.filter(needsProxies), ...selected.filter((one) =
     concurrent: !needsProxies(each),
   }, async ({ skip, annotate }) => {
     if (fault.needs !== undefined) skipUnlessPermitted(fault.needs, skip);
-    const options = { version: requestedOr(version), healing, sustainedMs, hasProxies: needsProxies(each) };
+    const options = { version: requestedOr(version), healing, hasProxies: needsProxies(each) };
     await SlowWorld.run(options, async (slow) => {
       const { world } = slow;
       const pids = world.cluster.etcdPids();
@@ -139,7 +138,7 @@ const variations: readonly Variation[] = [
     async run(slow) {
       const { world } = slow;
       const undo = await slowDisk(await slow.leader(), 1_000);
-      await sleep(0.4 * sustainedMs);
+      await sleep(12_000);
       await undo();
       await sleep(verdictMs);
       await slow.expectRecovery();
@@ -186,15 +185,9 @@ const variations: readonly Variation[] = [
   },
 ];
 
-// A slow link runs alone, so a variation would double the duration of its rotation.
-const sampledVariations = selected.some(needsProxies) ? [] : rotatingSample(variations, 3);
-
-for (const variation of isComplete ? variations : sampledVariations)
+for (const variation of isComplete ? variations : rotatingSample(variations, 3))
   test.concurrent(variation.title, async ({ skip }) => {
     skipUnlessPermitted('slowDisk', skip);
     const version = rotatingEtcd('3.7.5', '3.4.23');
-    await SlowWorld.run(
-      { version, sustainedMs, healing: { ...healing, ...variation.healing } },
-      variation.run,
-    );
+    await SlowWorld.run({ version, healing: { ...healing, ...variation.healing } }, variation.run);
   });

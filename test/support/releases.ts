@@ -11,6 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
+import { build } from 'esbuild';
 import { root } from './programs.js';
 
 const cache = join(root, '.cache', 'releases');
@@ -45,7 +46,6 @@ export async function releasedPrograms(commit: string): Promise<Release> {
 }
 
 async function bundle(commit: string, source: string): Promise<void> {
-  const { build } = await import('esbuild');
   const archive = join(source, 'source.tar');
   execFileSync('git', ['archive', '-o', archive, commit, ...names, 'packages', 'tsconfig.base.json'], {
     cwd: root,

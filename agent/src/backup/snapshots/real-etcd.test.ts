@@ -140,9 +140,8 @@ class Source {
 const versions = ['3.3.25', '3.4.23', '3.5.30', '3.6.18', '3.7.5'].filter((version) =>
   existsSync(join(programs, version)),
 );
-const version = versions[Number(process.env.ETCD_AGENT_TEST_ROTATION ?? 0) % versions.length]!;
 
-describe(`a snapshot of etcd ${version}`, () => {
+describe.each(versions)('a snapshot of etcd %s', (version) => {
   let home: string;
   let host: AgentHost;
   let source: Source;
@@ -172,15 +171,13 @@ describe(`a snapshot of etcd ${version}`, () => {
     expect(await processesWithArgument(`--data-dir=${join(home, 'trial')}`)).toEqual([]);
   });
 
-  if (version !== versions.at(-1)) {
-    it('passes a test restore with the same keys on every newer minor version', async () => {
-      for (const newer of versions.filter((each) => each > version))
-        expect(await testRestore(hostWith(newer, home), trial(file)), newer).toMatchObject({
-          revision: sourceState.revision,
-          keys: 6,
-        });
-    });
-  }
+  it('passes a test restore with the same keys on every newer minor version', async () => {
+    for (const newer of versions.filter((each) => each > version))
+      expect(await testRestore(hostWith(newer, home), trial(file)), newer).toMatchObject({
+        revision: sourceState.revision,
+        keys: 6,
+      });
+  });
 
   it('passes a test restore if it was saved after a compaction to the latest revision', async () => {
     await source.start();

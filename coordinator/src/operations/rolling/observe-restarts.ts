@@ -1,8 +1,7 @@
 /** Collects the member and agent state that `checkRestarts` needs. */
 
 import { fullRatio } from '@etcd-agent/etcd';
-import { observeUntil } from '@etcd-agent/platform';
-import { system } from '../../base/system.js';
+import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { agentLevels, askAgents } from '../../cluster/agents/ask-agents.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
@@ -28,9 +27,9 @@ export async function observeRestarts(
   const first = await observe();
   if (isSettled(first)) return first;
   return observeUntil(observe, isSettled, {
-    clock: system.clock,
+    clock: systemClock,
     everyMs: 500,
-    untilMs: system.clock.monotonicMs() + settleMsMax,
+    untilMs: systemClock.monotonicMs() + settleMsMax,
   });
 }
 

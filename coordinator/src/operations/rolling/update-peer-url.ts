@@ -1,8 +1,7 @@
 /** Updates a peer URL in etcd's member list. */
-import { EtcdError } from '@etcd-agent/etcd';
+import { connectEtcd, EtcdError } from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';
 import { etcdFailure } from '../../cluster/members/etcd-failure.js';
-import { etcdNetwork } from '../../cluster/members/etcd-network.js';
 import type { ClusterState } from '../../cluster/members/plan/member-states.js';
 import { findMemberEntry } from '../../cluster/members/plan/member-states.js';
 import type { AdminCredentials } from '../../cluster/members/probe-members.js';
@@ -22,7 +21,7 @@ export async function updateMemberPeerURL(
   if (entry === undefined || entry.peerURLs.join() === after.peerURL) return;
   // Skip learners, because in etcd before 3.5.31 and 3.6.12 a member update turns a learner into a voter.
   if (entry.role === 'learner') return;
-  const admin = await etcdNetwork.connectEtcd({
+  const admin = await connectEtcd({
     endpoint: healthyMember(state).endpoint,
     ...credentials,
     deadlineMs: 10_000,

@@ -3,14 +3,12 @@
  * before renaming it into place. Removes the partial file on failure.
  */
 import { join } from 'node:path';
-import { EtcdError, type SnapshotClient, SnapshotDigest } from '@etcd-agent/etcd';
-import { FileError, grpcStream } from '@etcd-agent/platform';
+import { connectSnapshots, EtcdError, type SnapshotClient, SnapshotDigest } from '@etcd-agent/etcd';
+import { FileError, grpcStream, linuxFiles, PartialFile } from '@etcd-agent/platform';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusals } from '../../../base/advice/refusals.js';
 import type { Remedy } from '../../../base/failure.js';
 import { Failure } from '../../../base/failure.js';
-import { type GrowingFile, localDisk } from '../../../base/local-disk.js';
-import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
 import type { AdminCredentials } from '../../../cluster/members/probe-members.js';
 import { backendOf } from './snapshot-file.js';
 
@@ -46,10 +44,7 @@ export interface SavedSnapshot {
 /** Saves a snapshot of one member's local data. Does not require quorum. Throws Failure on error. */
 export async function saveSnapshot(order: SaveSnapshotRequest): Promise<SavedSnapshot> {
   const { endpoint, credentials } = order;
-  const client = await etcdNetwork.connectSnapshots(
-    { endpoint, ...credentials, deadlineMs: callMsMax },
-    grpcStream,
-  );
+  const client = await connectSnapshots({ endpoint, ...credentials, deadlineMs: callMsMax }, grpcStream);
   try {
     return await downloadSnapshot(client, order);
   } finally {
@@ -67,10 +62,10 @@ export async function downloadSnapshot(
   const { node, directory } = order;
   const at = new Date().toISOString();
   const part = join(directory, `.${order.nameOf('unknown')}.part`);
-  let growing: GrowingFile | undefined;
+  let growing: PartialFile | undefined;
   try {
     const digest = new SnapshotDigest();
-    growing = await localDisk.beginPartialFile(part, (block) => digest.update(block));
+    growing = await PartialFile.begin(part, (block) => digest.update(block));
     await receive(client.snapshot(stallMsMax, order.signal), growing, order);
     await growing.sync();
     const { seal, ...sum } = digest.sum();
@@ -93,7 +88,7 @@ export async function downloadSnapshot(
 
 async function receive(
   chunks: ReturnType<SnapshotClient['snapshot']>,
-  growing: GrowingFile,
+  growing: PartialFile,
   { directory, onProgress }: Download,
 ): Promise<void> {
   let received = 0;
@@ -113,7 +108,7 @@ const interrupted = new Failure({ exit: 'interrupted', what: 'interrupted; the p
  * other programs.
  */
 async function assertFreeSpace(directory: string, bytes: number): Promise<void> {
-  const free = await localDisk.files.freeBytes(directory);
+  const free = await linuxFiles.freeBytes(directory);
   if (free > bytes) return;
   throw new Failure({
     exit: 'failed',
