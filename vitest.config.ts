@@ -23,7 +23,10 @@ const isQuick = process.env.npm_lifecycle_event === 'test:unit';
 const sharedWorkers = { isolate: false, execArgv: ['--require', 'tls'] };
 
 /** Node.js loads the compiled workspaces directly. Transforming them would cost every job several seconds of CPU time. */
-const compiledWorkspaces = { server: { deps: { external: [/\/dist\/.*\.js$/] } } };
+const compiledWorkspaces = {
+  server: { deps: { external: [/\/dist\/.*\.js$/] } },
+  experimental: { fsModuleCache: true },
+};
 
 /** Stops the processes that a file has left running. */
 const cleanup = { setupFiles: ['test/support/close-workspaces.ts'] };

@@ -23,7 +23,9 @@ const roundsMax = 5;
 /** Before the first fault, and after the last repair. */
 const calmMs = 2_000;
 
-const home = join(cache, 'consistency');
+/** Jobs that may run concurrently each name their own directory and logs. */
+const runName = process.env.ETCD_AGENT_TEST_CONSISTENCY_NAME ?? 'consistency';
+const home = join(cache, runName);
 const playground = join(home, 'playground');
 const history = join(home, 'history');
 const judge = join(home, 'judge');
@@ -73,7 +75,8 @@ function readOptions() {
   });
   const { during, traffic, seed } = values;
   const releases = Object.values(testedReleases);
-  const etcd = values.etcd ?? (during === 'versions' ? releases[0] : releases.at(-1));
+  const upgrades = during === 'versions' || during === 'mixed';
+  const etcd = values.etcd ?? (upgrades ? releases[0] : releases.at(-1));
   const rounds = Number(values.rounds);
   const refuse = (what, next) => {
     throw new Failure({ what, where: 'npm run test:consistency', next });
@@ -85,9 +88,10 @@ function readOptions() {
       `there is no "${during}" for a cluster`,
       `--during one of: ${Object.keys(disturbances).join(', ')}`,
     );
-  // Up to the newest, and all the way back.
-  const up = during === 'versions' ? releases.slice(releases.indexOf(etcd)) : [etcd];
-  if (during === 'versions' && up.length === 1)
+  // `versions` upgrades to the newest release and `mixed` to the next one. Both then downgrade again.
+  const newer = upgrades ? releases.slice(releases.indexOf(etcd) + 1) : [];
+  const up = [etcd, ...(during === 'mixed' ? newer.slice(0, 1) : newer)];
+  if (upgrades && newer.length === 0)
     refuse(`there is no etcd after ${etcd} to go to`, `--etcd ${releases[0]}`);
   if (!['etcd', 'kubernetes'].includes(traffic))
     refuse(`there is no traffic "${traffic}"`, '--traffic etcd, or --traffic kubernetes');
@@ -99,7 +103,7 @@ function readOptions() {
 function buildJudge() {
   return run('go', ['build', '-trimpath', '-buildvcs=false', '-ldflags=-s -w', '-o', judge, '.'], {
     cwd: join(root, 'test', 'consistency'),
-    log: 'consistency-build',
+    log: `${runName}-build`,
     what: "the judge could not be built of etcd's test packages",
     env: { ...process.env, GOTOOLCHAIN: 'local', GOFLAGS: '-mod=readonly', GOWORK: 'off', CGO_ENABLED: '0' },
   });
@@ -113,7 +117,7 @@ async function record(install, { during, route, traffic, seed, rounds }, signal)
   const command = async (...words) => {
     signal.throwIfAborted();
     const { stdout } = await run(coordinator, words, {
-      log: 'consistency-cluster',
+      log: `${runName}-cluster`,
       what: `coordinator ${words.join(' ')} failed`,
       signal,
     });
@@ -147,7 +151,7 @@ async function record(install, { during, route, traffic, seed, rounds }, signal)
   } finally {
     recorder?.stop();
     await run(coordinator, ['playground', 'down', '--keep', ...inPlayground], {
-      log: 'consistency-down',
+      log: `${runName}-down`,
       what: 'the cluster was not stopped',
     });
   }
@@ -177,7 +181,7 @@ function startRecorder(variables, traffic) {
 
 async function judgeHistory(signal) {
   const { stdout } = await run(judge, ['judge', history, join(playground, nodes[0], 'data')], {
-    log: 'consistency-judge',
+    log: `${runName}-judge`,
     what: 'the history could not be judged',
     signal,
   });

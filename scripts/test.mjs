@@ -4,7 +4,7 @@ import { runtimeOrOwn } from '../packaging/runtime.mjs';
 import { runChecks } from './setup/checks.mjs';
 import { runScript } from './setup/failure.mjs';
 import { prepare } from './setup/prepare.mjs';
-import { conclude, runVitest } from './setup/vitest.mjs';
+import { conclude, coreRuns, runVitest } from './setup/vitest.mjs';
 
 /** Debian packages, so nothing is compiled: the etcd of Debian 12, and a maintained release. */
 const etcds = ['bookworm', 'forky'];
@@ -18,7 +18,8 @@ await runScript(async () => {
     );
   const { etcd, missing } = await prepare({ forTests: true, etcds });
   const env = { ...process.env, ETCD_BIN: etcd, ETCD_AGENT_TEST_SUITES: etcds.join() };
-  if (chosen.length > 0) return conclude(['chosen'], [await runVitest('chosen', chosen, env)], { missing });
+  if (chosen.length > 0)
+    return conclude(['chosen'], [await runVitest('chosen', chosen, env)], { missing, isFiltered: true });
   const core = { ...env, ETCD_AGENT_TEST_CORE: '1', ETCD_AGENT_TEST_RUNTIME: await runtimeOrOwn() };
   const run = (project, options) => runVitest(project, ['--project', project], core, options);
   // The integration tests have timeouts, so the others use only the CPU time that they leave.
@@ -28,5 +29,5 @@ await runScript(async () => {
     run('unit', { beside: true }),
     run('simulated', { beside: true }),
   ]);
-  return conclude(['integration', 'unit', 'simulated'], codes, { missing, failedChecks, startedMs });
+  return conclude(coreRuns, codes, { missing, failedChecks, startedMs });
 });

@@ -22,11 +22,24 @@ jobs:
       image: node:20-bookworm
       options: --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: npm test
+
+  audit:
+    name: dependency audit
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    container: node:24-bookworm
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      # pnpm 10 uses an audit endpoint that npm has retired, and pnpm 11 would switch to the pinned version.
+      - run: npm pkg delete packageManager
+      - run: npx --yes pnpm@11 audit --prod --audit-level moderate
 
   shard:
     name: shard ${{ matrix.shard }}
@@ -44,22 +57,23 @@ jobs:
       volumes:
         - /tmp
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # The upgrade tests build earlier releases from the history.
           fetch-depth: 0
           persist-credentials: false
       - run: git config --system --add safe.directory '*'
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         with:
           go-version: "1.26"
           cache-dependency-path: test/consistency/go.sum
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      - run: apt-get update && apt-get install -y --no-install-recommends iproute2 python3-venv
       - run: npm run test:all -- --shard ${{ matrix.shard }} --rotation auto
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: logs-of-shard-${{ matrix.shard }}
           path: |
@@ -69,19 +83,19 @@ jobs:
 
   packages:
     if: github.ref_type == 'tag'
-    needs: [test, shard]
+    needs: [test, audit, shard]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     container: node:20-bookworm
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Check that the tag matches the version
         run: test "$GITHUB_REF_NAME" = "v$(node -p "require('./package.json').version")"
       - run: npm run package -- --arch all --lint
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: unsigned-packages
           path: |

@@ -13,7 +13,6 @@ export type { AgentHost, Machine, PeerLinks, RandomSource, SpecAgent } from './h
 export { configSchema, pathsOf } from './host/config.js';
 export { HealStore } from './host/state/memory.js';
 export { Store, type StoredIdentity } from './host/state/store.js';
-export { pendingRestart } from './member/service/pending-restart.js';
 export { startEtcd } from './member/service/start-etcd.js';
 export { type Reconciler, startReconciler } from './reconciler/reconciler.js';
 export type { CallContext } from './rpc/call-context.js';

@@ -14,6 +14,7 @@ import {
   etcdUnitPaths,
   type Files,
   fileSystemOf,
+  hostFacts,
   type Logger,
   linuxAccounts,
   linuxFiles,
@@ -144,6 +145,7 @@ const linuxMachine: Machine = {
   pressure,
   cpuWaitMs,
   ownCpuWaitMs,
+  facts: hostFacts,
 };
 
 async function openServices(

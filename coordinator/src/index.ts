@@ -10,8 +10,8 @@ export const offlineCommands = async () => ({
   ...(await import('./cli/commands/setup/token.js')),
 });
 
-/** Lazily loads the code for rolling changes. Used by the simulation tests. */
-export const rolling = () => import('./operations/rolling/core.js');
+/** Lazily loads the commands that the simulator runs. */
+export const coordinatorCore = () => import('./cli/core.js');
 
 /** Lazily loads the code that decides what an archive can restore. Used by the simulation of the log archive. */
 export const recoveryWindows = async () => ({
@@ -40,5 +40,5 @@ export const deleteUndo = async () => ({
 });
 
 export { silentContext } from './base/context.js';
+export type { ClusterRecord } from './cli/core.js';
 export type * from './cluster/live/document.js';
-export type * from './operations/rolling/core.js';

@@ -34,32 +34,15 @@ export const disturbances = {
   },
 
   async *settings(scene) {
-    for (const interval of [120, 100]) {
-      await applyChanged(scene, (text) =>
-        text.replace(/heartbeatInterval: \d+/, `heartbeatInterval: ${interval}`),
-      );
-      yield `heartbeat ${interval} ms`;
-    }
+    for (const interval of [120, 100]) yield* setHeartbeat(scene, interval);
   },
 
-  /** Ports for clients stay: the recording ones know no others. */
   async *moves(scene) {
-    for (const node of nodes) {
-      const port = await freePort();
-      await applyChanged(scene, (text) =>
-        text.replace(new RegExp(`(name: ${node},.* peerPort: )\\d+`), `$1${port}`),
-      );
-      yield `${node} at another port`;
-    }
+    for (const node of nodes) yield* movePeerPort(scene, node);
   },
 
-  async *members({ coordinator }) {
-    for (const node of others) {
-      await coordinator('member', 'remove', node, '--yes');
-      yield `${node} removed`;
-      await coordinator('member', 'replace', node, '--yes');
-      yield `${node} added`;
-    }
+  async *members(scene) {
+    for (const node of others) yield* replaceMember(scene, node);
   },
 
   async *versions({ home, route, install, coordinator }) {
@@ -69,7 +52,40 @@ export const disturbances = {
       yield `etcd ${version}`;
     }
   },
+
+  /** One step of each other activity. */
+  async *mixed(scene) {
+    await scene.playground('break', 'etcd1', '--wipe');
+    yield 'etcd1 wipe';
+    yield* setHeartbeat(scene, 120);
+    yield* movePeerPort(scene, 'etcd0');
+    yield* replaceMember(scene, 'etcd2');
+    yield* disturbances.versions(scene);
+  },
 };
+
+async function* setHeartbeat(scene, interval) {
+  await applyChanged(scene, (text) =>
+    text.replace(/heartbeatInterval: \d+/, `heartbeatInterval: ${interval}`),
+  );
+  yield `heartbeat ${interval} ms`;
+}
+
+/** The client ports stay, because the recording clients know no others. */
+async function* movePeerPort(scene, node) {
+  const port = await freePort();
+  await applyChanged(scene, (text) =>
+    text.replace(new RegExp(`(name: ${node},.* peerPort: )\\d+`), `$1${port}`),
+  );
+  yield `${node} at another port`;
+}
+
+async function* replaceMember({ coordinator }, node) {
+  await coordinator('member', 'remove', node, '--yes');
+  yield `${node} removed`;
+  await coordinator('member', 'replace', node, '--yes');
+  yield `${node} added`;
+}
 
 async function applyChanged({ home, coordinator }, change) {
   const file = join(home, 'cluster.yaml');

@@ -7,6 +7,7 @@ import { cachedDataVersionTag, setFlagsFromString } from 'node:v8';
 import { Script } from 'node:vm';
 
 const digestBytes = 32;
+const longRunCpuMicroseconds = 1_000_000;
 
 /**
  * Runs a file as `require` does. It has no `import()` in it: a script whose code was kept loses how it imports (Node 20).
@@ -16,10 +17,15 @@ const digestBytes = 32;
 export function runBundle(file, codeBytesMin = 1_000_000) {
   const source = readFileSync(file);
   const codeFile = codeFileOf(file);
-  const script = compile(file, source, readCode(codeFile, source));
+  const code = readCode(codeFile, source);
+  const script = compile(file, source, code);
   const isRefused = script.cachedDataRejected !== false;
-  if (isRefused && isWritable(dirname(file)))
-    process.once('exit', () => keepCode(codeFile, source, script, codeBytesMin));
+  // A cache that a short command wrote lacks most functions, so the next long run extends it.
+  const isSparse = () => code.length < source.length / 2 && process.cpuUsage().user > longRunCpuMicroseconds;
+  process.once('exit', () => {
+    if ((isRefused || isSparse()) && isWritable(dirname(file)))
+      keepCode(codeFile, source, script, codeBytesMin);
+  });
   run(script, file);
 }
 

@@ -27,6 +27,7 @@ import {
   addCfssl,
   addFaketime,
   addStrace,
+  addSystemdInCI,
   checkProgram,
   hasCfssl,
   hasFaketime,
@@ -148,6 +149,7 @@ async function addEtcdFrom(archive) {
 async function prepareTestTools(etcds) {
   await checkProgram('openssl', 'version');
   await checkProgram('curl', '--version');
+  await addSystemdInCI();
   return prepareDebianTools(etcds);
 }
 

@@ -1,6 +1,6 @@
 // Runs a program of this checkout: its bundle, which is the same in one file and halves the CPU of a start. A package has a start
 // of its own (packaging/contents.mjs).
-import { existsSync, readdirSync, statSync } from 'node:fs';
+import { appendFileSync, existsSync, readdirSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -12,13 +12,33 @@ export async function runProgram(program, commandFlags) {
   process.env.COORDINATOR_CHECKOUT ??= root;
   const bundle = join(root, program, 'bundle', 'main.cjs');
   const help = join(root, program, 'bundle', 'help.cjs');
-  if (!isUpToDate(bundle)) await import(pathToFileURL(join(root, program, 'dist', 'main.js')).href);
+  // The compiler writes this file last. Until the first build has finished, only the demo's bundle can run.
+  const isCompiled = existsSync(join(root, program, 'tsconfig.tsbuildinfo'));
+  if (program === 'coordinator') recordSuccess(process.env.ETCD_AGENT_TEST_COMMAND_LOG);
+  if (!isCompiled && !existsSync(bundle)) {
+    process.stderr.write(`error: the ${program} in ${root} is not built yet\n  next:  npm run build\n`);
+    process.exitCode = 1;
+  } else if (isCompiled && !isUpToDate(bundle))
+    await import(pathToFileURL(join(root, program, 'dist', 'main.js')).href);
   else if (asksForHelp(process.argv.slice(2)) && existsSync(help)) createRequire(import.meta.url)(help);
   else {
     const { runBundle, setCommandFlags } = await import('./compiled-code.mjs');
     if (commandFlags !== undefined) setCommandFlags(commandFlags);
     runBundle(bundle);
   }
+}
+
+/** Lets the test runner check that every command is tested. @param {string | undefined} log */
+function recordSuccess(log) {
+  if (!log) return;
+  const line = `${JSON.stringify(process.argv.slice(2))}\n`;
+  process.once('exit', (code) => {
+    try {
+      if (code === 0) appendFileSync(log, line);
+    } catch {
+      // A test may run the command as a user who cannot write to the log.
+    }
+  });
 }
 
 /** Perhaps: help.cjs itself finds out, and runs main.cjs where it was mistaken. The packages have the same list (packaging/contents.mjs). */

@@ -15,7 +15,9 @@ export default class extends DefaultReporter {
 
   onTestCaseResult(test) {
     super.onTestCaseResult(test);
-    const { state, errors = [] } = test.result();
+    const { state, errors = [], note } = test.result();
+    // The JSON report includes a test's metadata, but not the argument of `context.skip`.
+    if (note !== undefined) test.meta().skipReason = note;
     const path = relative(root, test.module.moduleId);
     const name = test.fullName.replaceAll(' > ', ' ');
     const { duration = 0 } = test.diagnostic() ?? {};

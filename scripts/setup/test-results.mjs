@@ -3,15 +3,16 @@ import { existsSync, readFileSync } from 'node:fs';
 import { relative } from 'node:path';
 import { root } from './paths.mjs';
 
+/** @typedef {{ file: string, title: string, status: 'passed' | 'failed' | 'skipped', skipReason?: string }} TestResult */
+
 /**
  * @param {string} file
- * @returns {{ passed: number, failed: number, skipped: number, failures: string[], notRun: string[] }} `skipped` includes
- *   todo. `notRun`: what is not run on this machine, and why, as the title of a skipped test has it. A file that
- *   failed before any of its tests could (it does not import, its hook threw) counts as one failure. `failures`: for each,
+ * @returns {{ passed: number, failed: number, skipped: number, failures: string[], tests: TestResult[] }} `skipped` includes
+ *   todo. A file that failed before any of its tests could (it does not import, its hook threw) counts as one failure. `failures`: for each,
  *   where it is, the first lines of what it says, and the command that runs only it. Without a file all are 0.
  */
 export function countResults(file) {
-  if (!existsSync(file)) return { passed: 0, failed: 0, skipped: 0, failures: [], notRun: [] };
+  if (!existsSync(file)) return { passed: 0, failed: 0, skipped: 0, failures: [], tests: [] };
   const results = JSON.parse(readFileSync(file, 'utf8'));
   const failures = results.testResults.flatMap(({ name, status, message, assertionResults }) => {
     const failed = assertionResults.filter((assertion) => assertion.status === 'failed');
@@ -19,16 +20,37 @@ export function countResults(file) {
     if (status === 'failed' && failed.length === 0) return [tellFailed(path, '', message)];
     return failed.map(({ fullName, failureMessages }) => tellFailed(path, fullName, failureMessages[0]));
   });
-  const skipped = results.testResults.flatMap(({ assertionResults }) =>
-    assertionResults.filter(({ status }) => !['passed', 'failed'].includes(status)),
+  const tests = results.testResults.flatMap(({ name, assertionResults }) =>
+    assertionResults.map(({ fullName, title, status, meta }) => ({
+      file: relative(root, name),
+      title: fullName,
+      status: ['passed', 'failed'].includes(status) ? status : 'skipped',
+      skipReason: meta?.skipReason ?? /^not run here: (.*)/.exec(title)?.[1],
+    })),
   );
   return {
     passed: results.numPassedTests,
     failed: failures.length,
     skipped: results.numPendingTests + results.numTodoTests,
     failures,
-    notRun: skipped.map(({ title }) => title).filter((title) => title.includes('(not run here: ')),
+    tests,
   };
+}
+
+/**
+ * Names the reasons for the skips in each file, or the skipped tests if the file gives no reason.
+ * @param {TestResult[]} tests
+ * @param {boolean} isFiltered omits the tests without a reason, which a filter may have skipped
+ * @returns {string[]}
+ */
+export function describeSkips(tests, isFiltered) {
+  const skipped = tests.filter(({ status }) => status === 'skipped');
+  const explained = new Set(skipped.filter(({ skipReason }) => skipReason).map(({ file }) => file));
+  const sentences = skipped.flatMap(({ file, title, skipReason }) => {
+    if (skipReason) return [`${file}: ${skipReason}`];
+    return isFiltered || explained.has(file) ? [] : [`${file}: skipped "${title}"`];
+  });
+  return [...new Set(sentences)];
 }
 
 /**

@@ -1,9 +1,11 @@
 // Tools only the tests need: the real cfssl to compare with, a clock that is wrong, strace and openssl.
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { capture } from './child.mjs';
+import { capture, run } from './child.mjs';
+import { isCI } from './ci.mjs';
 import { Failure } from './failure.mjs';
 import { cache } from './paths.mjs';
+import { step } from './progress.mjs';
 
 const cfsslHome = join(cache, 'cfssl');
 const faketimeHome = join(cache, 'faketime');
@@ -44,6 +46,22 @@ export function hasStrace() {
 export async function addStrace(packages, suite) {
   const needed = new Set(['strace', ...(await packages.missing(suite, ['strace']))]);
   moveInto(straceHome, await packages.unpack(suite, [...needed]));
+}
+
+/**
+ * Two unit tests need systemd-analyze, which does not work without systemd's own unit files. Only CI installs packages on
+ * the machine for them.
+ * @returns {Promise<void>}
+ */
+export async function addSystemdInCI() {
+  if (!isCI() || process.getuid() !== 0) return;
+  if (await capture('systemd-analyze', ['--version']).catch(() => undefined)) return;
+  const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
+  const options = { log: 'apt-systemd', what: 'cannot install systemd-analyze', env };
+  await step('installing systemd-analyze', async () => {
+    await run('apt-get', ['update'], options);
+    await run('apt-get', ['install', '-y', '--no-install-recommends', 'systemd'], options);
+  });
 }
 
 function moveInto(home, files) {

@@ -2,14 +2,18 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { runInTerminal } from './child.mjs';
+import { isCI } from './ci.mjs';
 import { cache, root } from './paths.mjs';
-import { countResults, summary } from './test-results.mjs';
+import { countResults, describeSkips, summary } from './test-results.mjs';
 
 const vitest = join(root, 'node_modules', '.bin', 'vitest');
 const reporter = join(root, 'scripts', 'setup', 'test-reporter.mjs');
 const results = join(cache, 'vitest');
 /** The lowest priority but one. */
 const niceness = 18;
+
+/** The names under which `npm test` stores its results. */
+export const coreRuns = ['integration', 'unit', 'simulated'];
 
 /**
  * On our own terminal; returns the exit code.
@@ -25,13 +29,31 @@ export function runVitest(name, args, env, { beside = false } = {}) {
  * Says how the runs with these names have ended, and returns the exit code: 0 only when all tests and checks passed.
  * @param {string[]} names
  * @param {(number | null)[]} codes of their vitests
- * @param {{ missing?: string[], failedChecks?: string[], startedMs?: number }} more `missing`: sentences on what could not be tested
+ * @param {object} more
+ * @param {string[]} [more.missing] sentences on what the setup could not install
+ * @param {string[]} [more.unproven] sentences on the required claims and commands that no test proved
+ * @param {string[]} [more.failedChecks]
+ * @param {number} [more.startedMs]
+ * @param {boolean} [more.isFiltered] the user selected the tests, so others were skipped on purpose
+ * @param {boolean} [more.isStrict] a missing tool or a skipped test is a failure; the default in CI
  */
-export function conclude(names, codes, { missing = [], failedChecks = [], startedMs } = {}) {
+export function conclude(names, codes, more = {}) {
+  const {
+    missing = [],
+    unproven = [],
+    failedChecks = [],
+    startedMs,
+    isFiltered = false,
+    isStrict = isCI(),
+  } = more;
   const code = codes.find((each) => each !== 0) ?? 0;
   const counts = countRuns(names);
+  const skips = [...missing, ...describeSkips(counts.tests, isFiltered)];
+  const gaps = [...skips, ...unproven];
+  // Without a skip to explain it, an unproven claim is a failure on any machine.
+  const failsOnGaps = gaps.length > 0 && (isStrict || skips.length === 0);
   console.log('');
-  for (const sentence of new Set([...missing, ...counts.notRun])) console.log(`not covered: ${sentence}`);
+  for (const gap of gaps) console.log(`${failsOnGaps ? 'failed: ' : ''}not covered: ${gap}`);
   for (const name of failedChecks) console.log(`failed: ${name} (see its output above, or run npm run lint)`);
   if (code !== 0 && counts.failed === 0)
     console.log(`failed: Vitest exited with code ${code}; see its output above`);
@@ -40,7 +62,12 @@ export function conclude(names, codes, { missing = [], failedChecks = [], starte
     console.log(`total time: ${Math.floor(seconds / 60)} min ${seconds % 60} s`);
   }
   console.log(summary(counts));
-  return code !== 0 ? code : failedChecks.length > 0 || counts.failed > 0 ? 1 : 0;
+  return code !== 0 ? code : failedChecks.length > 0 || counts.failed > 0 || failsOnGaps ? 1 : 0;
+}
+
+/** @param {string[]} names @returns {import('./test-results.mjs').TestResult[]} */
+export function testsOf(names) {
+  return countRuns(names).tests;
 }
 
 /** All tests of runs with these names. */
@@ -52,7 +79,7 @@ function countRuns(names) {
     failed: sum('failed'),
     skipped: sum('skipped'),
     failures: counts.flatMap(({ failures }) => failures),
-    notRun: counts.flatMap(({ notRun }) => notRun),
+    tests: counts.flatMap(({ tests }) => tests),
   };
 }
 

@@ -76,9 +76,17 @@ func record(log *zap.Logger, dir, name string) error {
 
 // send returns when finish is closed and every client has its last answer.
 func send(ctx context.Context, log *zap.Logger, kind traffic.Traffic, endpoints []string, clients *client.ClientSet, finish <-chan struct{}) error {
-	// More than the 200 ms of etcd's tests, which have a machine of their own: who gives up early has little to say.
-	traffic.RequestTimeout = time.Second
+	// The judge's time grows exponentially with concurrent and unanswered requests, and a busy machine causes more of both.
+	// The traffic therefore has fewer clients, a lower rate and a longer timeout than in etcd's own tests.
+	traffic.RequestTimeout = 5 * time.Second
 	profile := traffic.KeyValueVeryLow
+	profile.MemberClientCount = len(endpoints)
+	profile.ClusterClientCount = 1
+	profile.MaximalQPS = 30
+	profile.BurstableQPS = 4
+	watches := traffic.WatchDefault
+	watches.MemberClientCount = len(endpoints)
+	watches.ClusterClientCount = 1
 	limiter := rate.NewLimiter(rate.Limit(profile.MaximalQPS), profile.BurstableQPS)
 	keys, objects := traffic.NewKeyStore(10, "key"), traffic.NewKubernetesStorage()
 	var sending sync.WaitGroup
@@ -92,12 +100,12 @@ func send(ctx context.Context, log *zap.Logger, kind traffic.Traffic, endpoints 
 			Storage:                            objects,
 			Finish:                             finish,
 		}),
-		traffic.SimulateWatchTraffic(ctx, &sending, &traffic.WatchDefault, endpoints, clients, kind, traffic.RunWatchLoopParam{
-			Config: traffic.WatchDefault, QPSLimiter: limiter, KeyStore: keys, Storage: objects, Finish: finish, Logger: log,
+		traffic.SimulateWatchTraffic(ctx, &sending, &watches, endpoints, clients, kind, traffic.RunWatchLoopParam{
+			Config: watches, QPSLimiter: limiter, KeyStore: keys, Storage: objects, Finish: finish, Logger: log,
 		}),
 		// As an API server compacts, always: the other way panics where revisions go back, and that is what a loss looks like.
 		traffic.SimulateCompactionTraffic(ctx, &sending, &traffic.CompactionDefault, endpoints, clients, traffic.Kubernetes, traffic.RunCompactLoopParam{
-			Period: traffic.CompactionDefault.Period, Finish: finish,
+			Period: 2 * time.Second, Finish: finish,
 		}),
 	)
 }

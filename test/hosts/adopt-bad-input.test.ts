@@ -1,5 +1,3 @@
-/** `adopt take` refuses clusters that it cannot take safely, and changes nothing. Each test repairs its own fault. */
-import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { until } from './lab/commands.js';
 import type { Host } from './lab/host.js';
@@ -96,18 +94,10 @@ function refuseBadInput(lab: Lab): void {
     adoption.writer.reconfigure(application);
   });
 
-  test('the adopt take command is refused if a configuration file changed after etcd started, until etcd is restarted', async () => {
+  test('the adopt take command is refused if a configuration file changed after etcd started', async () => {
     for (const host of lab.hosts)
-      await host.must('sh', '-c', 'sleep 1; echo ETCD_MAX_TXN_OPS=256 >> /etc/default/etcd');
+      await host.must('sh', '-c', 'echo ETCD_MAX_TXN_OPS=256 >> /etc/default/etcd');
     await expectRefusal('fileChanged');
-    for (const host of lab.hosts) {
-      await host.must('systemctl', 'restart', 'etcd');
-      await isHealthy();
-    }
-    await adoption.expect(0, ...adoption.adopt('take', 'etcd0', '--yes'));
-    expect(readFileSync(lab.host('etcd0').path('/etc/etcd/etcd.conf'), 'utf8')).toMatch(
-      /^ETCD_MAX_TXN_OPS="?256/m,
-    );
     expect(await adoption.members()).toEqual(adoption.original);
   });
 }

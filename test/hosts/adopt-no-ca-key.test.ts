@@ -8,7 +8,7 @@ import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { Adoption, adoptedFile } from './layouts/adoption.js';
 import { withoutAgent } from './layouts/agents.js';
-import { etcdctl, onAll } from './layouts/layout.js';
+import { etcdctl, slowCase } from './layouts/layout.js';
 import { acceptedAsPeer } from './layouts/peer-access.js';
 import { runbook } from './layouts/runbook.js';
 import * as scenario from './layouts/scenario.js';
@@ -38,7 +38,7 @@ function adoptWithoutCaKey(lab: Lab): void {
 
   scenario.startsCluster(adoption, async () => {
     const cluster = await runbook(lab);
-    await onAll(lab, (host) => host.must('rm', '/etc/etcd/etcd-root-ca-key.pem'));
+    await lab.onAll((host) => host.must('rm', '/etc/etcd/etcd-root-ca-key.pem'));
     return cluster;
   });
   scenario.installsAgents(adoption, { caKeyOnHost: 0 });
@@ -86,9 +86,9 @@ function adoptWithoutCaKey(lab: Lab): void {
         ? { value: true }
         : { notYet: 'not yet' },
     );
-    await onAll(lab, (host) => host.must('systemctl', 'stop', 'etcd-agent'));
+    await lab.onAll((host) => host.must('systemctl', 'stop', 'etcd-agent'));
     expect((await interrupted).code).not.toBe(0);
-    await onAll(lab, (host) => host.must('systemctl', 'start', 'etcd-agent'));
+    await lab.onAll((host) => host.must('systemctl', 'start', 'etcd-agent'));
     await adoption.writer.verify();
     await until('apply completes', 240_000, async () => {
       const { code, stderr } = await adoption.operator.run(apply);
@@ -105,8 +105,12 @@ function adoptWithoutCaKey(lab: Lab): void {
     expect(await adoption.hardeningLeft()).toEqual(['etcd.plaintext', 'v2Api']);
   });
 
-  test('once the original CAs are dropped, trusting the old peer CA again is refused, and the new CAs can be rotated', async () => {
+  test('once the original CAs are dropped, trusting the old peer CA again is refused', async () => {
     await expectRefused(['pki', 'adopted'], { trustPeerCa: true });
-    await adoption.expect(0, 'certs', 'rotate-ca', '--yes');
   });
+
+  if (slowCase === 'caRotation')
+    test('the CAs that replaced the original ones can be rotated', async () => {
+      await adoption.expect(0, 'certs', 'rotate-ca', '--yes');
+    });
 }

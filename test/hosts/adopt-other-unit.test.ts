@@ -1,7 +1,7 @@
 /** Adopts a cluster whose unit is not etcd.service and whose WAL has its own disk, including a node that fails. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 import type { Host } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
@@ -9,7 +9,7 @@ import { runDir } from './lab/paths.js';
 import { adoptOptions, inspectAndInit, installAgents, withoutAgent } from './layouts/agents.js';
 import { footprint } from './layouts/footprint.js';
 import { kubespray } from './layouts/kubespray.js';
-import { endpointsHealthy, type ForeignCluster, onAll } from './layouts/layout.js';
+import { endpointsHealthy, type ForeignCluster, slowCase } from './layouts/layout.js';
 import { Writer } from './layouts/writer.js';
 
 await hostSuite(withoutAgent, adoptOtherUnit);
@@ -20,9 +20,10 @@ function adoptOtherUnit(lab: Lab): void {
   let cluster: ForeignCluster;
   let writer: Writer;
   let original: string[];
+  afterAll(() => writer?.close());
 
   async function coordinator(code: number, ...args: string[]) {
-    const output = await lab.coordinator([...args, '-o', 'json'], { cwd: runDir, timeoutMs: 480_000 });
+    const output = await lab.coordinator([...args, '-o', 'json'], { cwd: runDir });
     // The failure summary shows the first lines of this message, and the failed guards from stdout.
     expect(output.code, `coordinator ${args.join(' ')}\n${output.stderr}${output.stdout}`).toBe(code);
     return { ...output, json: () => JSON.parse(output.stdout) };
@@ -39,7 +40,7 @@ function adoptOtherUnit(lab: Lab): void {
       sed -i '/^.Unit.$/a Conflicts=etcd.service' etcd3.service
       mkdir /mnt/wal; mount -t tmpfs wal /mnt/wal; mv /var/lib/etcd-wal /mnt/wal/etcd
       sed -i s,/var/lib/etcd-wal,/mnt/wal/etcd, /etc/etcd.env; systemctl enable etcd3; systemctl start --no-block etcd3`;
-    await onAll(lab, (host) => units(host, convert));
+    await lab.onAll((host) => units(host, convert));
     await endpointsHealthy(lab, cluster.admin);
     await inspectAndInit(lab, cluster.admin);
     await installAgents(lab);
@@ -91,22 +92,23 @@ function adoptOtherUnit(lab: Lab): void {
     ).toEqual([]);
   });
 
-  test('after a rolling restart, the adopt undo command restores the original files of all nodes, even from an outdated state export', async () => {
-    const passphrase = ['--passphrase-file', join(runDir, 'passphrase')];
-    writeFileSync(passphrase[1]!, 'correct horse battery staple');
-    await coordinator(0, 'state', 'export', 'state.sealed', ...passphrase);
-    await coordinator(0, 'restart', '--yes');
-    expect((await adopt(6, 'undo', 'etcd3')).stderr).toContain('remove BindsTo=etcd.service');
-    await onAll(lab, (host) => host.must('systemctl', 'stop', 'lab-bound'));
-    await adopt(0, 'undo', 'etcd3');
-    rmSync(lab.stateDir, { recursive: true });
-    await coordinator(0, 'state', 'import', 'state.sealed', ...passphrase);
-    await adopt(0, 'undo');
-    expect(await files()).toEqual(original);
-  });
+  if (slowCase === 'undoFromExport')
+    test('after a rolling restart, the adopt undo command restores the original files of all nodes, even from an outdated state export', async () => {
+      const passphrase = ['--passphrase-file', join(runDir, 'passphrase')];
+      writeFileSync(passphrase[1]!, 'correct horse battery staple');
+      await coordinator(0, 'state', 'export', 'state.sealed', ...passphrase);
+      await coordinator(0, 'restart', '--yes');
+      expect((await adopt(6, 'undo', 'etcd3')).stderr).toContain('remove BindsTo=etcd.service');
+      await lab.onAll((host) => host.must('systemctl', 'stop', 'lab-bound'));
+      await adopt(0, 'undo', 'etcd3');
+      rmSync(lab.stateDir, { recursive: true });
+      await coordinator(0, 'state', 'import', 'state.sealed', ...passphrase);
+      await adopt(0, 'undo');
+      expect(await files()).toEqual(original);
+      await adopt(0, 'take');
+    });
 
   test('after the adoption is finished, the old unit is masked, and a replaced member keeps its WAL on the separate disk', async () => {
-    await adopt(0, 'take');
     await coordinator(0, 'adopt', 'finish', '--yes');
     for (const verb of ['enable', 'restart'])
       expect((await first.run('systemctl', verb, 'etcd3')).stderr).toContain('masked');
@@ -115,6 +117,6 @@ function adoptOtherUnit(lab: Lab): void {
     await coordinator(0, 'bootstrap', '--yes');
     await coordinator(0, 'member', 'replace', 'etcd2', '--yes');
     expect(await second.must('readlink', '/var/lib/etcd/member/wal')).toMatch(/^\/mnt\/wal\/etcd-wal-/);
-    await writer.verify().finally(() => writer.close());
+    await writer.verify();
   });
 }

@@ -1,16 +1,17 @@
 /** Adopts the runbook's cluster with the real packages and the commands of docs/guides/adopt.md, typed on the first host. */
+
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
-import type { Host } from './lab/host.js';
+import { bare, type Host } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
-import type { Lab } from './lab/lab.js';
-import { runSlow } from './lab/packages.js';
+import { commandMsMax, type Lab } from './lab/lab.js';
 import { checkout } from './lab/paths.js';
 import { equipOperator, replay } from './lab/replay.js';
-import { Adoption, commandMsMax } from './layouts/adoption.js';
+import { Adoption } from './layouts/adoption.js';
 import { withoutAgent } from './layouts/agents.js';
+import { slowCase } from './layouts/layout.js';
 import { acceptedAsPeer } from './layouts/peer-access.js';
 import { runbook } from './layouts/runbook.js';
 import * as scenario from './layouts/scenario.js';
@@ -20,7 +21,9 @@ const lines = /\n\n((?: {4}.*\n)+)/.exec(page)![1]!.replace(/\\\n/g, '').trim().
 const exported = lines.filter((line) => line.startsWith('export '));
 const commands = lines.filter((line) => !exported.includes(line));
 
-await hostSuite(withoutAgent, adoptRunbook, { equip: () => ({ layers: [], checkout: 'no' }) });
+await hostSuite(withoutAgent, adoptRunbook, {
+  equip: (name) => (name === 'etcd0' ? { ...bare, layers: ['coordinator'] } : bare),
+});
 
 function adoptRunbook(lab: Lab): void {
   const [first, second, third] = lab.hosts as [Host, Host, Host];
@@ -38,25 +41,28 @@ function adoptRunbook(lab: Lab): void {
     host.run('env', 'ETCDCTL_API=3', 'etcdctl', '--endpoints=http://localhost:2379', 'put', 'local', '1');
 
   scenario.startsCluster(adoption, runbook);
-  scenario.installsAgents(
-    adoption,
-    { caKeyOnHost: 3, openAccess: 3, keyWorldReadable: 6, sharedCertificate: 1, nameMismatch: 2 },
-    {
-      async prepare() {
-        expect(commands).toHaveLength(5);
-        await equipOperator(lab, first);
-        await runSlow(first, 'sh', '-c', 'dpkg -i /root/etcd-coordinator_*.deb');
+  describe('the commands of docs/guides/adopt.md', () => {
+    scenario.installsAgents(
+      adoption,
+      { caKeyOnHost: 3, openAccess: 3, keyWorldReadable: 6, sharedCertificate: 1, nameMismatch: 2 },
+      {
+        async prepare() {
+          expect(commands).toHaveLength(5);
+          await equipOperator(lab, first);
+        },
+        async install() {
+          await type('adopt inspect');
+          await type('init');
+          await type('install');
+        },
       },
-      async install() {
-        await type('adopt inspect');
-        await type('init');
-        await type('install');
-      },
-    },
-  );
-  scenario.takesAndUndoesOneNode(adoption, second);
-  scenario.takesAllAndFinishes(adoption, (command) => type(`adopt ${command}`));
-  scenario.repairsWipedMember(adoption, third);
+    );
+    scenario.takesAndUndoesOneNode(adoption, second);
+    scenario.takesAllAndFinishes(adoption, (command) => type(`adopt ${command}`));
+    scenario.repairsWipedMember(adoption, third);
+  });
+
+  if (slowCase !== 'hardenAndUpgrade') return;
 
   test('one apply command gives each adopted node its own key, separates the peer CA and closes the plaintext port', async () => {
     expect(await adoption.hardeningLeft()).toEqual([

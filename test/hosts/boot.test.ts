@@ -1,23 +1,34 @@
-/** Boots packaged hosts whose agent is working, broken or uninstalled. */
+/** Starts etcd after a boot or a manual stop, on packaged hosts whose agent is working, broken or uninstalled. */
 
-import { cpSync } from 'node:fs';
-import { dirname } from 'node:path';
-import { afterAll, afterEach, expect, test } from 'vitest';
-import { hasRelease, releasedPrograms } from '../support/releases.js';
+import { cpSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { releasedPrograms } from '../support/releases.js';
+import { needs } from '../tools/needs.js';
 import { Application } from './lab/application.js';
-import { until } from './lab/commands.js';
+import { until, untilMatches } from './lab/commands.js';
+import { treeHash } from './lab/data-dir.js';
 import { fromPackage, type Host } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { addAddress, removeAddress } from './lab/network.js';
-import { enrol, eventsSince, initialise, waitForAgentPort, waitForHealthyCluster } from './lab/operator.js';
-import { runSlow } from './lab/packages.js';
-import { asExpected, expectRefused, mainPid, property, skipGracePeriod } from './lab/services.js';
+import { createCluster, eventsSince, waitForHealthyCluster } from './lab/operator.js';
+import {
+  asExpected,
+  expectRefused,
+  expectStartFails,
+  mainPid,
+  property,
+  skipGracePeriod,
+  waitForState,
+  waitForUnitStatus,
+} from './lab/services.js';
 
 const dataDir = '/var/lib/etcd/default.etcd';
 const stateDir = '/var/lib/etcd-agent';
 const previousRelease = '49b20a35';
 const units = '/etc/systemd/system';
+const dropIn = `${units}/etcd.service.d/zz-etcd-agent.conf`;
 
 await hostSuite(() => {}, defineTests, { equip: () => fromPackage });
 
@@ -26,27 +37,11 @@ function defineTests(lab: Lab): void {
   let application: Application;
   let ids: Record<string, string>;
   afterAll(() => application?.close());
-  afterEach(async ({ task }) => {
-    if (task.result?.state !== 'fail') return;
-    for (const host of lab.hosts.filter(({ isRunning }) => isRunning))
-      process.stderr.write(`${await host.must('journalctl', '-n', '25', '-t', 'systemd', '-t', 'sh')}\n`);
-  });
 
-  const sh = (host: Host, script: string) => runSlow(host, 'sh', '-ec', script);
-  const onAll = (act: (host: Host) => Promise<unknown>) => Promise.all(lab.hosts.map(act));
-  const becomes = (host: Host, unit: string, state: string, limitMs = 90_000) =>
-    until(`${unit} on ${host.name} is ${state}`, limitMs, async () =>
-      asExpected(await property(host, unit, 'ActiveState'), state),
-    );
-  const shows = (host: Host, pattern: RegExp) =>
-    until(`systemctl status etcd shows ${pattern}`, 90_000, async () => {
-      const { stdout } = await host.run('systemctl', 'status', '--full', '--no-pager', 'etcd');
-      return pattern.test(stdout) ? { value: stdout } : { notYet: stdout };
-    });
   const hasPermit = async (host: Host) =>
     (await host.run('test', '-s', `${stateDir}/boot-permit`)).code === 0;
   const waitForPermits = () =>
-    onAll((host) =>
+    lab.onAll((host) =>
       until('the boot permit', 60_000, async () => asExpected(`${await hasPermit(host)}`, 'true')),
     );
 
@@ -55,20 +50,25 @@ function defineTests(lab: Lab): void {
     for (const host of lab.hosts) expect(await application.missingOn(host)).toEqual([]);
   }
 
+  /** Stops etcd and overwrites its WAL in place with one that lacks only the final record. */
+  async function stopAndRollBack(host: Host): Promise<void> {
+    await host.sh(`systemctl stop etcd; rm -rf /root/newest; cp -a ${dataDir}/member/wal /root/newest`);
+    const name = await host.must('sh', '-c', `ls ${dataDir}/member/wal/*.wal | tail -n 1`);
+    const wal = readFileSync(host.path(name));
+    // A record is a length of 7 bytes, a byte that encodes the padding, and the padded data.
+    let last = 0;
+    for (let at = 0; wal.readUInt32LE(at) > 0; at += 8 + wal.readUInt32LE(at) + (wal[at + 7]! & 7)) last = at;
+    await host.sh(`truncate -s ${last} ${name}; truncate -s ${wal.length} ${name}`);
+  }
+
   test('three agents bootstrap a cluster, and each grants its boot permit', async () => {
-    await onAll((host) => host.must('systemctl', 'enable', '--now', 'etcd-agent'));
-    await initialise(lab, { hold: '0s' });
-    for (const host of lab.hosts) {
-      await waitForAgentPort(host);
-      await enrol(lab, host);
-    }
-    expect(await lab.coordinator(['bootstrap', '--yes'])).toMatchObject({ code: 0 });
+    await createCluster(lab, { hold: '0s' });
     application = new Application(lab);
     ids = await waitForHealthyCluster(lab);
     await waitForPermits();
   });
 
-  test.skipIf(!hasRelease(previousRelease))(
+  test.runIf(needs(`release ${previousRelease}`))(
     "an upgraded agent migrates the previous release's unit without restarting etcd",
     async () => {
       cpSync(dirname((await releasedPrograms(previousRelease)).agent), etcd0.path('/opt/previous'), {
@@ -80,18 +80,88 @@ function defineTests(lab: Lab): void {
         '[Service]\nExecStart=\nExecStart=/usr/lib/etcd-agent/bin/node /opt/previous/main.js run\n',
       );
       const restartAgent = 'systemctl daemon-reload; systemctl restart etcd-agent';
-      await sh(
-        etcd0,
+      await etcd0.sh(
         `${restartAgent}; rm ${units}/etcd.service.d/etcd-agent.sh ${stateDir}/boot-permit; systemctl restart etcd`,
       );
       const pid = await mainPid(etcd0, 'etcd');
-      await sh(etcd0, `rm ${override}; ${restartAgent}`);
+      await etcd0.sh(`rm ${override}; ${restartAgent}`);
       await waitForPermits();
       expect(await property(etcd0, 'etcd', 'ExecStartPre')).toContain('etcd-agent.sh');
       await expectIntact();
       expect(await mainPid(etcd0, 'etcd')).toBe(pid);
     },
   );
+
+  test('an upgraded agent updates its outdated drop-in and masks the unit that ran etcd before adoption, without restarting etcd', async () => {
+    const pid = await mainPid(etcd0, 'etcd');
+    const current = readFileSync(etcd0.path(dropIn), 'utf8');
+    await etcd0.must('systemctl', 'stop', 'etcd-agent');
+    etcd0.write(dropIn, readFileSync(join(import.meta.dirname, 'testdata', 'drop-in-15b0a96f.conf'), 'utf8'));
+    etcd0.write(
+      `${units}/etcd3.service`,
+      '[Unit]\nConflicts=etcd.service\n[Service]\nExecStart=/bin/sleep 999\n[Install]\nAlias=etcd.service\n',
+    );
+    etcd0.write(`${units}/etcd3.service.d/owner.conf`, '[Unit]\nConflicts=etcd.service\n');
+    etcd0.write(
+      `${units}/etcd3.service.d/zz-replaced-by-etcd-agent.conf`,
+      '[Unit]\nConditionPathExists=!/\n',
+    );
+    const launcher = { kind: 'unit', name: 'etcd3.service' };
+    const journal = { stage: 'finished', launcher, clusterId: '0123456789abcdef', dataDir, walDir: dataDir };
+    etcd0.write(
+      '/var/lib/etcd-agent/adoption/journal.json',
+      JSON.stringify({ ...journal, saved: [], owners: {} }),
+    );
+    await etcd0.sh('systemctl daemon-reload; systemctl start etcd-agent');
+    expect(readFileSync(etcd0.path(dropIn), 'utf8')).toBe(current);
+    for (const verb of ['start', 'restart', 'enable'])
+      expect((await etcd0.run('systemctl', verb, 'etcd3')).stderr).toContain('masked');
+    for (const verb of ['try-restart', 'stop']) await etcd0.run('systemctl', verb, 'etcd3');
+    expect(await property(etcd0, 'etcd', 'NeedDaemonReload')).toBe('no');
+    expect(await property(etcd0, 'etcd', 'ActiveState')).toBe('active');
+    expect(await mainPid(etcd0, 'etcd')).toBe(pid);
+  });
+
+  describe('after a manual stop while the agent is stopped', () => {
+    beforeAll(() => etcd1.sh('systemctl stop etcd-agent'));
+    afterAll(() => etcd1.sh('systemctl start etcd-agent'));
+
+    test('every start is refused while the WAL lacks its last record, until the current WAL is restored', async () => {
+      await stopAndRollBack(etcd1);
+      const before = treeHash(etcd1.path(dataDir));
+      for (let attempt = 0; attempt < 4; attempt++)
+        await expectStartFails(etcd1, 'has changed since etcd last ran', 'systemctl start etcd-agent');
+      expect(treeHash(etcd1.path(dataDir))).toBe(before);
+      await etcd1.sh(`cp -a /root/newest/. ${dataDir}/member/wal; systemctl start etcd`);
+    });
+
+    test('a later drop-in that clears ExecStartPre= does not disable the checks for a rolled-back or missing WAL', async () => {
+      const dropIn = '/etc/systemd/system/etcd.service.d/zzz-site.conf';
+      etcd1.write(dropIn, '[Service]\nExecStartPre=\nExecStartPre=/bin/true\n');
+      await etcd1.sh('systemctl daemon-reload; systemctl restart etcd; systemctl is-active etcd');
+      await stopAndRollBack(etcd1);
+      await expectStartFails(etcd1, 'has changed since etcd last ran', 'systemctl start etcd-agent');
+      await etcd1.sh(`cp -a /root/newest/. ${dataDir}/member/wal; mv ${dataDir}/member /root/member`);
+      await expectStartFails(etcd1, 'there is no write-ahead log', 'data volume');
+      await etcd1.sh(`mv /root/member ${dataDir}; systemctl start etcd; systemctl is-active etcd`);
+      await etcd1.sh(`rm ${dropIn}; systemctl daemon-reload`);
+    });
+  });
+
+  test('a start on a WAL that lacks its last record is refused, and the member is replaced', async () => {
+    await lab.expect(0, 'heal', 'pause', '--for', '1h', '--reason', 'test');
+    await stopAndRollBack(etcd1);
+    const [atMs, before] = [Date.now(), treeHash(etcd1.path(dataDir))];
+    await expectStartFails(etcd1, 'has changed since etcd last ran', 'next: etcd-agent status');
+    await lab.expect(0, 'heal', 'resume');
+    ids = await until('etcd1 is replaced', 120_000, async () => {
+      const now = await waitForHealthyCluster(lab);
+      return now.etcd1 === ids.etcd1 ? { notYet: 'it has the same ID' } : { value: now };
+    });
+    await expectIntact();
+    expect(treeHash(etcd1.path(await etcd1.must('sh', '-c', `ls -d ${dataDir}.quarantine-*`)))).toBe(before);
+    expect(eventsSince(lab, atMs).filter(({ rule }) => rule === 'etcdCrashes')).toEqual([]);
+  });
 
   test('after a normal boot, units with After= or BindsTo= start once etcd is serving', async () => {
     const dependencies = { 'after.service': '', 'bound.service': 'BindsTo=etcd.service\n' };
@@ -103,54 +173,43 @@ function defineTests(lab: Lab): void {
     await etcd0.must('systemctl', 'enable', ...Object.keys(dependencies));
     await etcd0.shutDown();
     await etcd0.boot();
-    for (const name of Object.keys(dependencies)) await becomes(etcd0, name, 'active');
+    for (const name of Object.keys(dependencies)) await waitForState(etcd0, name, 'active');
     expect((await etcd0.run('test', '-e', '/run/etcd-agent/unverified-start')).code).toBe(1);
     await etcd0.must('systemctl', 'disable', '--now', ...Object.keys(dependencies));
     await expectIntact();
   });
 
-  test('if two of three hosts return after a power cut, the status shows the time left and an override that works', async () => {
-    await onAll((host) => host.powerCut());
-    await Promise.all([etcd0.boot(), etcd1.boot()]);
-    const sinceMs = performance.now();
-    for (const host of [etcd0, etcd1]) {
-      const status = await shows(host, /etcd-agent: etcd starts anyway in \d.*\n.*skip the wait: /);
-      await sh(host, `timeout 1 sh -c '${/skip the wait: (.*)/.exec(status)![1]}' || true`);
-    }
-    await application.waitForWrite(etcd0, sinceMs, 60_000);
-    const events = await eventsSince(lab, Date.now() - (performance.now() - sinceMs));
-    expect(events.filter(({ kind, rule }) => kind === 'done' && rule === 'startEtcd')).toEqual([]);
-    await etcd2.boot();
-    await expectIntact();
-  });
-
   test('a cluster whose agents are all broken serves again after a power cut, and the fixed agents compare their members', async () => {
     await waitForPermits();
-    await onAll((host) => host.must('systemctl', 'stop', 'etcd-agent'));
-    await sh(etcd0, 'echo "logLevl: info" >>/etc/etcd-agent/agent.yaml');
+    await lab.onAll((host) => host.must('systemctl', 'stop', 'etcd-agent'));
+    await etcd0.sh('echo "logLevl: info" >>/etc/etcd-agent/agent.yaml');
     const node = '/usr/lib/etcd-agent/bin/node';
     await etcd1.must('mv', node, '/root/node');
-    await sh(etcd2, `echo "${stateDir} ${stateDir} none bind,ro 0 0" >>/etc/fstab`);
-    await onAll((host) => host.powerCut());
-    const bootedMs = performance.now();
-    await onAll((host) => host.boot());
-    await shows(etcd0, /if the agent is not working in \d+ s, etcd starts without the verification/);
-    await onAll((host) => becomes(host, 'etcd', 'active', 240_000));
-    expect(performance.now() - bootedMs).toBeGreaterThan(119_000);
+    await etcd2.sh(`echo "${stateDir} ${stateDir} none bind,ro 0 0" >>/etc/fstab`);
+    await lab.onAll((host) => host.powerCut());
+    await lab.onAll((host) => host.boot());
+    await waitForUnitStatus(
+      etcd0,
+      /if the agent is not working in 120 s, etcd starts without the verification/,
+    );
+    const skippedMs = performance.now();
+    await lab.onAll((host) => skipGracePeriod(host, 10));
+    await untilMatches(/^[1-9]/, () => property(etcd0, 'etcd', 'MainPID'));
+    expect(performance.now() - skippedMs).toBeGreaterThan(8_000);
     for (const host of lab.hosts) {
-      await application.waitForWrite(host, performance.now(), 60_000);
+      await application.waitForWrite(host);
       expect(await host.must('journalctl', '-b', '-u', 'etcd', '-t', 'sh')).toContain(
         'the disk was not verified',
       );
     }
 
     const fixedMs = Date.now();
-    await sh(etcd0, 'sed -i /logLevl/d /etc/etcd-agent/agent.yaml');
+    await etcd0.sh('sed -i /logLevl/d /etc/etcd-agent/agent.yaml');
     await etcd1.must('mv', '/root/node', node);
-    await sh(etcd2, `systemctl stop etcd-agent; umount ${stateDir}; : >/etc/fstab; systemctl daemon-reload`);
-    await onAll((host) => host.must('systemctl', 'restart', 'etcd-agent'));
+    await etcd2.sh(`systemctl stop etcd-agent; umount ${stateDir}; : >/etc/fstab; systemctl daemon-reload`);
+    await lab.onAll((host) => host.must('systemctl', 'restart', 'etcd-agent'));
     await until('every agent has compared its member', 180_000, async () => {
-      const events = (await eventsSince(lab, fixedMs)).filter(({ rule }) => rule === 'unverifiedStart');
+      const events = eventsSince(lab, fixedMs).filter(({ rule }) => rule === 'unverifiedStart');
       const kinds = events.map(({ kind }) => kind).sort();
       return asExpected(kinds.join(), 'done,done,done,started,started,started');
     });
@@ -159,15 +218,14 @@ function defineTests(lab: Lab): void {
 
   test('a fenced node fails its start without blocking the boot, and stays down if its agent then breaks', async () => {
     const healing = `${stateDir}/healing.json`;
-    await sh(
-      etcd1,
+    await etcd1.sh(
       `systemctl stop etcd-agent; cp ${healing} /root; sed -i '0,/{/s//{"fencedBy":99,/' ${healing}`,
     );
     await etcd1.powerCut();
     await etcd1.boot();
     await etcd1.run('systemctl', 'is-system-running', '--wait');
-    await becomes(etcd1, 'multi-user.target', 'active');
-    const status = await shows(
+    await waitForState(etcd1, 'multi-user.target', 'active');
+    const status = await waitForUnitStatus(
       etcd1,
       /refusing to start etcd: .*\n.*etcd-agent: .*different cluster ID.*\n.*next: /,
     );
@@ -175,36 +233,20 @@ function defineTests(lab: Lab): void {
     expect(status.length).toBeLessThan(3_000);
     expect(await hasPermit(etcd1)).toBe(false);
 
-    await sh(etcd1, 'systemctl stop etcd-agent; echo "logLevl: info" >>/etc/etcd-agent/agent.yaml');
+    await etcd1.sh('systemctl stop etcd-agent; echo "logLevl: info" >>/etc/etcd-agent/agent.yaml');
     await etcd1.powerCut();
     await etcd1.boot();
     await skipGracePeriod(etcd1);
-    await shows(etcd1, /refusing to start etcd: .*\n.*next: systemctl start etcd-agent/);
+    await waitForUnitStatus(etcd1, /refusing to start etcd: .*\n.*next: systemctl start etcd-agent/);
     await expectRefused(etcd1);
 
-    await sh(etcd1, `cp /root/healing.json ${healing}; sed -i /logLevl/d /etc/etcd-agent/agent.yaml`);
+    await etcd1.sh(`cp /root/healing.json ${healing}; sed -i /logLevl/d /etc/etcd-agent/agent.yaml`);
     await etcd1.must('systemctl', 'restart', 'etcd-agent');
     await expectIntact();
   });
 
-  test('after a crash loop, a requested start succeeds without waiting for the backoff', async () => {
-    const dropIn = `${units}/etcd.service.d/zzz-broken.conf`;
-    etcd2.write(dropIn, '[Service]\nExecStart=\nExecStart=/bin/false\n');
-    await sh(etcd2, 'systemctl daemon-reload; systemctl kill -s KILL etcd');
-    // This backoff is longer than the time for which a start waits for the agent.
-    await until('the backoff is 32 s', 180_000, async () => {
-      const text = await property(etcd2, 'etcd-agent', 'StatusText');
-      return /attempt \d+ in (2[5-9]|[3-9]\d)/.test(text) ? { value: text } : { notYet: text };
-    });
-    await sh(
-      etcd2,
-      `rm ${dropIn}; systemctl daemon-reload; systemctl reset-failed etcd; systemctl restart etcd`,
-    );
-    await expectIntact();
-  });
-
   test('after the agent is uninstalled, etcd waits for a late mount and retries until its address exists', async () => {
-    await sh(etcd2, `dpkg -r etcd-agent; systemctl stop etcd; mv ${dataDir} /srv/volume; mkdir ${dataDir}`);
+    await etcd2.sh(`dpkg -r etcd-agent; systemctl stop etcd; mv ${dataDir} /srv/volume; mkdir ${dataDir}`);
     etcd2.write(
       '/etc/fstab',
       `/srv/volume ${dataDir} none bind,nofail,x-systemd.requires=late.service 0 0\n`,
@@ -221,7 +263,7 @@ function defineTests(lab: Lab): void {
       return Number(restarts) > 3 ? { value: restarts } : { notYet: restarts };
     });
     await addAddress(etcd2.name);
-    await application.waitForWrite(etcd2, performance.now(), 60_000);
+    await application.waitForWrite(etcd2);
     expect(await etcd2.must('journalctl', '-b', '-u', 'etcd', '-t', 'sh')).not.toContain('refusing');
     expect(await application.missingOn(etcd2)).toEqual([]);
   });

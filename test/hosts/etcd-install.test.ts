@@ -11,7 +11,7 @@ import { etcdPackages, leaveUnitEnabled, useLocalRepository, withoutEtcd } from 
 import { installEtcd, setEtcdSource } from './lab/etcd-source.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { check, enrol, healthy, initialise, unitOf, waitForAgentPort } from './lab/operator.js';
+import { check, healthy, initialise, startAgents, unitOf, waitForAgentPort } from './lab/operator.js';
 import { checkout, hostNames, runDir } from './lab/paths.js';
 import { asExpected, mainPid, property } from './lab/services.js';
 
@@ -65,10 +65,8 @@ function defineTests(lab: Lab): void {
     for (const host of lab.hosts) {
       expect((await host.run('id', 'etcd')).code).toBe(1);
       expect((await host.run('test', '-e', '/usr/bin/etcd')).code).toBe(1);
-      await host.must('systemctl', 'enable', '--now', 'etcd-agent');
-      await waitForAgentPort(host);
-      await enrol(lab, host);
     }
+    await startAgents(lab);
   });
 
   describe('installing etcd from a distribution package', () => {
@@ -152,11 +150,8 @@ function defineTests(lab: Lab): void {
       );
       const part = etcd1.path(`${etcds}/incoming/${archive.sha256}.part`);
       const running = installEtcd(lab, 'etcd1', 'etcd2');
-      await until('a partial upload', 30_000, async () =>
-        (statSync(part, { throwIfNoEntry: false })?.size ?? 0) > 2 * 1024 ** 2
-          ? { value: true }
-          : { notYet: 'nothing' },
-      );
+      const uploadedBytes = () => statSync(part, { throwIfNoEntry: false })?.size ?? 0;
+      await expect.poll(uploadedBytes, { timeout: 120_000, interval: 5 }).toBeGreaterThan(0);
       await etcd1.powerCut();
       const { code, rows } = await running;
       expect(code).not.toBe(0);
@@ -185,9 +180,7 @@ function defineTests(lab: Lab): void {
 
   describe('bootstrap', () => {
     test("installs the release archive on the host that has only the distribution's etcd, and creates the cluster", async () => {
-      const { code, stderr } = await lab.coordinator(['bootstrap', '--yes', '--timeout', '60s'], {
-        timeoutMs: 150_000,
-      });
+      const { code, stderr } = await lab.coordinator(['bootstrap', '--yes']);
       expect(stderr).toContain('Install etcd on etcd0');
       expect(code, stderr).toBe(0);
       await healthy(lab);

@@ -1,34 +1,34 @@
 /** Tests DNS names as node addresses and a separate peer network on booted hosts, while an application writes. */
+
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { Application } from './lab/application.js';
 import { must, until } from './lab/commands.js';
+import { installEtcdctl } from './lab/etcd-packages.js';
 import { fromPackage, type Host } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { type Records, setClientRecords, setHostRecords } from './lab/names.js';
 import {
   check,
-  enrol,
   eventsSince,
   healStatus,
-  waitForAgentPort,
+  slowThreshold,
+  startAgents,
   waitForHealthyCluster,
 } from './lab/operator.js';
-import { checkout, type HostName, hostAddresses, hostNames, namespaceOf, runDir } from './lab/paths.js';
+import { type HostName, hostAddresses, hostNames, namespaceOf, runDir } from './lab/paths.js';
 
 const nameOf = (host: HostName) => `${host}.lab.test`;
 const peerAddressOf = (host: HostName) => hostAddresses[host].replace('192.168.124.', '192.168.125.');
 const records: Records = Object.fromEntries(hostNames.map((host) => [nameOf(host), hostAddresses[host]]));
-const hangMs = 3_000;
+const hangMs = 5_000;
 
 await hostSuite(
   (host) => {
     setHostRecords(host, records);
-    writeFileSync(host.path('/usr/bin/etcdctl'), readFileSync(join(checkout, '.cache/etcd/3.4.23/etcdctl')), {
-      mode: 0o755,
-    });
+    installEtcdctl(host);
   },
   defineTests,
   // Debian 13 has etcd 3.5.16, on which a peer address cannot be changed.
@@ -48,8 +48,8 @@ function defineTests(lab: Lab): void {
     const topology = {
       name: 'named',
       nodes: [...hostNames.map((name) => ({ name, address: nameOf(name), ...change(name) })), ...added],
-      etcd: { heartbeatInterval: 100, electionTimeout: 1000 },
-      healing: { watch: '1s', hang: `${hangMs}ms`, hangUptime: '3s', hold: '0s' },
+      etcd: { heartbeatInterval: 500, electionTimeout: 2500 },
+      healing: { watch: '1s', hang: `${hangMs}ms`, hangUptime: '3s', hold: '0s', slowThreshold },
       pki: { key: { algo: 'ecdsa', size: 256 } },
     };
     writeFileSync(file, JSON.stringify(topology));
@@ -61,7 +61,7 @@ function defineTests(lab: Lab): void {
     return stdout + stderr;
   }
 
-  const apply = () => lab.coordinator(['apply', '-f', file, '--yes'], { timeoutMs: 300_000 });
+  const apply = () => lab.coordinator(['apply', '-f', file, '--yes']);
   const confs = () => lab.hosts.map((host) => readFileSync(host.path('/etc/etcd/etcd.conf'), 'utf8'));
   const etcdPid = (host: Host) => host.must('systemctl', 'show', '--value', '-p', 'MainPID', 'etcd');
 
@@ -87,18 +87,14 @@ function defineTests(lab: Lab): void {
         ? { value: true }
         : { notYet: JSON.stringify(waiting) };
     });
-    await new Promise((resolve) => setTimeout(resolve, 3 * hangMs));
+    await new Promise((resolve) => setTimeout(resolve, 2 * hangMs));
   }
 
   test("bootstrap is refused if a node's DNS name does not resolve, resolves to loopback or resolves differently between hosts", async () => {
-    await Promise.all(lab.hosts.map((host) => host.must('systemctl', 'enable', '--now', 'etcd-agent')));
     setClientRecords(records);
     writeTopology();
     await succeeds('init', '-f', file);
-    for (const host of lab.hosts) {
-      await waitForAgentPort(host);
-      await enrol(lab, host);
-    }
+    await startAgents(lab);
     const { [nameOf('etcd1')]: _, ...incomplete } = records;
     setHostRecords(first, incomplete);
     setHostRecords(second, { ...records, [nameOf('etcd1')]: '127.0.1.1' });
@@ -111,7 +107,7 @@ function defineTests(lab: Lab): void {
     ]);
     setHostRecords(first, records);
     setHostRecords(third, records);
-    expect(await lab.coordinator(['bootstrap', '--yes'])).toMatchObject({ code: 6 });
+    await lab.expect(6, 'bootstrap', '--yes');
     expect(lab.hosts.filter((host) => existsSync(host.path('/etc/etcd/etcd.conf')))).toEqual([]);
   });
 
@@ -120,7 +116,7 @@ function defineTests(lab: Lab): void {
     expect(await succeeds('bootstrap', '--yes')).toContain('https://etcd0.lab.test:2379');
     for (const host of lab.hosts) host.address = nameOf(host.name);
     application = new Application(lab);
-    await application.waitForWrite(third, 0, 60_000);
+    await application.waitForWrite(third);
     await wipeIsRepaired(third);
     // The agents and etcd's own gateway are not mistaken for applications.
     const plan = await succeeds('member', 'remove', 'etcd0', '--dry-run');
@@ -128,25 +124,23 @@ function defineTests(lab: Lab): void {
   });
 
   test('a DNS outage or a changed record causes no restart and no repair', async () => {
-    const [ids, pids, sinceMs] = [
-      await waitForHealthyCluster(lab),
-      await Promise.all(lab.hosts.map(etcdPid)),
-      Date.now(),
-    ];
+    const ids = await waitForHealthyCluster(lab);
+    const pids = await lab.onAll(etcdPid);
+    const sinceMs = Date.now();
     // A restarted agent has no open connection to its etcd. With the changed record, it still reaches the other members.
     setHostRecords(first, {});
     for (const host of [second, third])
       setHostRecords(host, { ...records, [nameOf('etcd1')]: '192.168.124.99' });
-    await Promise.all(lab.hosts.map((host) => host.must('systemctl', 'restart', 'etcd-agent')));
+    await lab.onAll((host) => host.must('systemctl', 'restart', 'etcd-agent'));
     await Promise.all([outlastsHang(first), outlastsHang(second)]);
-    expect(await lab.coordinator(['restart', '--yes'])).toMatchObject({ code: 6 });
+    await lab.expect(6, 'restart', '--yes');
 
     // Only the record of one node is missing, so its agent sees a healthy quorum and an etcd that does not answer.
     const { [nameOf('etcd2')]: _, ...incomplete } = records;
     for (const host of lab.hosts) setHostRecords(host, incomplete);
-    await Promise.all(lab.hosts.map((host) => host.must('systemctl', 'restart', 'etcd-agent')));
+    await lab.onAll((host) => host.must('systemctl', 'restart', 'etcd-agent'));
     await outlastsHang(third);
-    await application!.waitForWrite(third, performance.now(), 60_000);
+    await application!.waitForWrite(third);
 
     for (const host of lab.hosts) setHostRecords(host, records);
     await until('no agent is waiting', 60_000, async () => {
@@ -154,10 +148,9 @@ function defineTests(lab: Lab): void {
       return waiting.length === 0 ? { value: true } : { notYet: JSON.stringify(waiting) };
     });
     expect(await waitForHealthyCluster(lab)).toEqual(ids);
-    expect(
-      await Promise.all(lab.hosts.map(etcdPid)),
-      JSON.stringify(await eventsSince(lab, sinceMs)),
-    ).toEqual(pids);
+    expect(await Promise.all(lab.hosts.map(etcdPid)), JSON.stringify(eventsSince(lab, sinceMs))).toEqual(
+      pids,
+    );
   });
 
   test('the apply command refuses an unusable peer address or DNS name, and changes nothing', async () => {

@@ -9,10 +9,10 @@ import { describe, expect, test } from 'vitest';
 import { until } from './lab/commands.js';
 import { asEl8, dnf, publish, publishEtcd, withUnreachableRepository } from './lab/el8.js';
 import { installEtcd, setEtcdSource } from './lab/etcd-source.js';
-import { fromPackage, type Host, type HostSoftware } from './lab/host.js';
+import { bare, fromPackage, type Host, type HostSoftware } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { check, enrol, healthy, initialise, probeAgent, unitOf, waitForAgentPort } from './lab/operator.js';
+import { check, healthy, initialise, probeAgent, startAgents, unitOf } from './lab/operator.js';
 import { agentPackage, coordinatorRpm, newerAgentPackage, packageMsMax, runSlow } from './lab/packages.js';
 import type { HostName } from './lab/paths.js';
 import { mainPid, property } from './lab/services.js';
@@ -25,7 +25,7 @@ const timer = 'etcd-coordinator-certs.timer';
 const nextCommand = 'Next: systemctl enable --now etcd-agent';
 
 const equipment: Partial<Record<HostName, HostSoftware>> = {
-  etcd0: { layers: [], checkout: 'no' },
+  etcd0: bare,
   etcd1: fromPackage,
   etcd2: { layers: ['dnf'], checkout: 'no' },
 };
@@ -106,11 +106,7 @@ function defineTests(lab: Lab): void {
 
   test('three agents are enrolled, two from the .deb and one from the .rpm', async () => {
     await initialise(lab);
-    for (const host of lab.hosts) {
-      await host.must('systemctl', 'enable', '--now', 'etcd-agent');
-      await waitForAgentPort(host);
-      await enrol(lab, host);
-    }
+    await startAgents(lab);
   });
 
   describe('etcd installation with dnf', () => {
@@ -155,7 +151,7 @@ function defineTests(lab: Lab): void {
         result: 'warn',
         message: expect.stringContaining('--name'),
       });
-      expect(await lab.coordinator(['bootstrap', '--yes'])).toMatchObject({ code: 0 });
+      await lab.expect(0, 'bootstrap', '--yes');
       await healthy(lab);
       const pid = await mainPid(etcd2, 'etcd');
       expect(await etcd2.must('readlink', `/proc/${pid}/exe`)).toBe('/usr/bin/etcd');
@@ -168,12 +164,7 @@ function defineTests(lab: Lab): void {
 
   describe('agent upgrade', () => {
     test('a .deb upgrade over ssh restarts the agent but not etcd, and keeps the configuration', async () => {
-      await ssh.makeOperator({});
-      for (const host of [etcd0, etcd2]) {
-        await ssh.startSshd(host);
-        await ssh.authorise(host, 'root');
-        await ssh.addKnownHost(host);
-      }
+      await ssh.allowRoot([etcd0, etcd2]);
       await expectUpgrade(lab, etcd0, async () =>
         installOverSsh(lab, etcd0, (await newerAgentPackage()).deb, 'upgraded'),
       );

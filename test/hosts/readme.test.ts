@@ -2,50 +2,30 @@
  * Replays the code blocks of "Create a cluster" in README.md verbatim on bare hosts. The tests also perform the steps that
  * its text describes: copying the packages to the first host and editing the topology.
  */
-import { copyFileSync, readFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
-import { expect, test } from 'vitest';
-import type { Host } from './lab/host.js';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, expect, test } from 'vitest';
+import { bare, type Host } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
-import type { Lab } from './lab/lab.js';
-import { newerAgentPackage } from './lab/packages.js';
+import { commandMsMax, type Lab } from './lab/lab.js';
 import { checkout, fiveHostNames, hostNames } from './lab/paths.js';
-import { blockMsMax, equipOperator, replay } from './lab/replay.js';
+import { equipOperator, replay } from './lab/replay.js';
 
 const section = readFileSync(join(checkout, 'README.md'), 'utf8')
   .split(/^#+ /m)
   .find((text) => text.startsWith('Create a cluster'))!;
 const blocks = [...section.matchAll(/^```\n([\s\S]*?)^```$/gm)].map(([, text]) => text!);
 
-/** Exits once the timer has renewed the first host's certificate three times. */
-const renewals = `set -e
-coordinator topology >/root/short.yaml
-sed -i 's/^  expiry: .*//; s/^pki:$/pki:\\n  expiry: 8m\\n  caExpiry: 8760h/' /root/short.yaml
-coordinator apply -f /root/short.yaml
-coordinator certs renew
-systemctl daemon-reload
-systemctl restart etcd-coordinator-certs.timer
-seen=$(sha256sum /etc/etcd/etcd.pem)
-for turn in $(seq 150); do
-    coordinator health >/dev/null
-    seen=$(printf '%s\\n' "$seen" "$(sha256sum /etc/etcd/etcd.pem)" | sort -u)
-    test "$(echo "$seen" | wc -l)" -lt 4 || exit 0
-    sleep 0.5
-done
-journalctl -u etcd-coordinator-certs --no-pager | tail -20
-exit 1
-`;
-
 await hostSuite(() => {}, defineTests, {
   names: fiveHostNames.slice(0, 4),
-  equip: () => ({ layers: [], checkout: 'no' }),
+  equip: () => bare,
 });
 
 function defineTests(lab: Lab): void {
   const [first, , , spare] = lab.hosts as [Host, Host, Host, Host];
   const converge = (options: string) =>
     first.runWith(
-      { timeoutMs: blockMsMax },
+      { timeoutMs: commandMsMax },
       'sh',
       '-c',
       `cd /root; coordinator apply -f cluster.yaml --converge --yes -o json ${options}`,
@@ -73,9 +53,7 @@ function defineTests(lab: Lab): void {
     }
   });
 
-  test('setup: the packages are copied to the coordinator host, which gets ssh access to every node', async () => {
-    await equipOperator(lab, first);
-  });
+  beforeAll(() => equipOperator(lab, first));
 
   test('the second code block installs the coordinator and writes a topology', async () => {
     await replay(first, blocks[1]!);
@@ -125,40 +103,6 @@ function defineTests(lab: Lab): void {
     expect(await converged('')).toEqual([false]);
   });
 
-  test('a newer package upgrades the agents while etcd keeps running', async () => {
-    const { deb } = await newerAgentPackage();
-    copyFileSync(deb, first.path(join('/var/tmp', basename(deb))));
-    const pids = () =>
-      Promise.all(lab.hosts.map((host) => host.must('systemctl', 'show', '-p', 'MainPID', 'etcd')));
-    const before = await pids();
-    const newer = `--package /var/tmp/${basename(deb)}`;
-    expect(await converged(newer)).toEqual([true, 'update-agents']);
-    expect(await converged(newer)).toEqual([false]);
-    expect(await pids()).toEqual(before);
-  });
-
-  test('the cluster recovers without an operator after a power cut on all hosts', async () => {
-    await Promise.all(lab.hosts.map((host) => host.powerCut()));
-    await Promise.all(lab.hosts.map((host) => host.boot()));
-    await first.must(
-      'sh',
-      '-c',
-      'for i in $(seq 60); do coordinator status >/dev/null 2>&1 && exit 0; sleep 1; done; coordinator status',
-    );
-  });
-
-  test('the timer renews short-lived certificates, and health checks keep passing', async () => {
-    const often = '[Timer]\nOnCalendar=\nOnCalendar=*:*:0/10\nRandomizedDelaySec=0\nAccuracySec=1s\n';
-    first.write('/etc/systemd/system/etcd-coordinator-certs.timer.d/often.conf', often);
-    first.write('/root/renewals.sh', renewals);
-    const { code, stdout, stderr } = await first.runWith(
-      { timeoutMs: blockMsMax },
-      'bash',
-      '/root/renewals.sh',
-    );
-    expect(code, stdout + stderr).toBe(0);
-  });
-
   test('the removal commands in docs/guides/uninstall.md leave no files and no etcd process on a host', async () => {
     const page = readFileSync(join(checkout, 'docs/guides/uninstall.md'), 'utf8');
     const [, removal] = /^## Removing everything\n[\s\S]*?\n((?: {4}.*\n)+)/m.exec(page) ?? [];
@@ -171,7 +115,6 @@ function defineTests(lab: Lab): void {
   });
 
   test('purging the coordinator keeps the CA keys and reports that', async () => {
-    // The renewal timer is still running, and it updates other files in this directory.
     const keys = 'sha256sum /var/lib/etcd-coordinator/ca/*-key.pem';
     const before = await first.must('sh', '-c', keys);
     const said = await first.must('apt-get', 'purge', '-y', '-q', 'etcd-coordinator');

@@ -1,10 +1,13 @@
 /**
  * Runs the five-node scenarios and then rounds of random faults on five hosts, while an application writes through
  * every member. ETCD_AGENT_TEST_SEED and ETCD_AGENT_TEST_ROUNDS override the seed and the number of rounds.
+ * Without a number, the rotation selects a sample.
  */
+
 import { afterAll, afterEach, test } from 'vitest';
 import { scenarios } from '../scenarios/index.js';
-import { fastHealing, HostsWorld, logProgress } from '../worlds/hosts/hosts-world.js';
+import { rotatingSample } from '../support/rotation.js';
+import { fastHealing, HostsWorld } from '../worlds/hosts/hosts-world.js';
 import { drawRounds } from '../worlds/hosts/rounds.js';
 import { runRound } from '../worlds/hosts/run-round.js';
 import { runScenario } from '../worlds/hosts/run-scenario.js';
@@ -16,7 +19,7 @@ import { fiveHostNames } from './lab/paths.js';
 
 const seed = process.env.ETCD_AGENT_TEST_SEED ?? '1';
 const count = Number(process.env.ETCD_AGENT_TEST_ROUNDS ?? '10');
-const roundMsMax = 180_000;
+const isSample = process.env.ETCD_AGENT_TEST_ROUNDS === undefined;
 
 await hostSuite(() => {}, defineTests, { names: fiveHostNames, equip: () => fromPackage });
 
@@ -25,18 +28,17 @@ function defineTests(lab: Lab): void {
   afterAll(() => world?.close());
   afterEach(({ task }) => {
     if (task.result?.state === 'fail')
-      logProgress(`again: npm run test:hosts -- --seed ${seed} --rounds ${count} rounds`);
+      process.stderr.write(`rerun: npm run test:hosts -- --seed ${seed} --rounds ${count} rounds\n`);
   });
 
   test('five agents bootstrap a cluster', async () => {
-    logProgress(`random rounds: seed ${seed}, ${count} rounds`);
     await initialise(lab, fastHealing);
     world = await HostsWorld.start(lab);
   });
 
   const five = scenarios.filter(({ nodes, ends }) => nodes === 5 && ends.kind === 'healed');
-  for (const each of five) test(each.name, () => runScenario(world, each), roundMsMax);
+  for (const each of rotatingSample(five, isSample ? 3 : 1)) test(each.name, () => runScenario(world, each));
 
-  for (const round of drawRounds(seed, count, fiveHostNames))
-    test(`round ${round.number}: ${round.text}`, () => runRound(world, round), roundMsMax);
+  for (const round of rotatingSample(drawRounds(seed, count, fiveHostNames), isSample ? 4 : 1))
+    test(`round ${round.number}: ${round.text}`, () => runRound(world, round));
 }

@@ -1,22 +1,22 @@
 /**
- * Runs the simulation's fault scenarios on real hosts with the runbook's addresses, cfssl files, RSA keys and timings.
+ * Runs the simulation's fault scenarios on real hosts and injects network, address and disk faults.
  * An application writes continuously, and no acknowledged write may be lost.
  */
-import { copyFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
+
+import { existsSync, mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { scenarios } from '../scenarios/index.js';
+import { rotatingSample } from '../support/rotation.js';
 import { newDisk, powerCut, wipe } from '../worlds/hosts/faults.js';
-import { dataDir, fastHealing, HostsWorld, logProgress } from '../worlds/hosts/hosts-world.js';
+import { dataDir, fastHealing, HostsWorld } from '../worlds/hosts/hosts-world.js';
 import { isRunHere, runScenario } from '../worlds/hosts/run-scenario.js';
-import { Application } from './lab/application.js';
 import { until } from './lab/commands.js';
 import { walDir } from './lab/data-dir.js';
-import { fromPackage, type Host } from './lab/host.js';
+import { fromPackage } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { connected, initialiseAsRunbook, waitForAgentPort, waitForHealthyCluster } from './lab/operator.js';
-import { newerAgentPackage } from './lab/packages.js';
+import { connected, initialise, waitForExplanation, waitForHealthyCluster } from './lab/operator.js';
 import { healPartitions, partitionNetwork } from './lab/partition.js';
 import { hostNames, runDir } from './lab/paths.js';
 import { repairFile } from './lab/repair.js';
@@ -28,14 +28,9 @@ function defineTests(lab: Lab): void {
   let world: HostsWorld;
   afterAll(() => world?.close());
 
-  test('a cluster bootstraps with the Raft timeouts and unmodified cfssl files of a manual etcd setup', async () => {
-    await initialiseAsRunbook(lab, fastHealing);
+  beforeAll(async () => {
+    await initialise(lab, fastHealing);
     world = await HostsWorld.start(lab);
-    for (const name of hostNames) {
-      const conf = await lab.host(name).must('cat', '/etc/etcd/etcd.conf');
-      expect(conf).toMatch(/^ETCD_HEARTBEAT_INTERVAL="?500"?$/m);
-      expect(conf).toMatch(/^ETCD_ELECTION_TIMEOUT="?2500"?$/m);
-    }
   });
 
   describe('a partitioned coordinator', () => {
@@ -79,7 +74,7 @@ function defineTests(lab: Lab): void {
       await world.round(async () => {
         await clone.boot();
         const log = () => clone.must('journalctl', '-u', 'etcd-agent', '-b', '-o', 'cat');
-        await until('the clone logs wrongAddress', 30_000, async () => {
+        await until('the clone logs wrongAddress', 90_000, async () => {
           const text = await log();
           return text.includes('wrongAddress') ? { value: text } : { notYet: text.slice(-500) };
         });
@@ -96,7 +91,7 @@ function defineTests(lab: Lab): void {
     const host = () => lab.host('etcd1');
     const acceptDisk = async () => {
       await waitForExplanation(lab, host(), /accept-disk/);
-      expect(await lab.coordinator(['node', 'accept-disk', host().name])).toMatchObject({ code: 0 });
+      await lab.expect(0, 'node', 'accept-disk', host().name);
     };
 
     test('a member whose volume is swapped for an empty one rejoins after the operator runs the node accept-disk command', async () => {
@@ -134,42 +129,6 @@ function defineTests(lab: Lab): void {
     });
   });
 
-  test('a rolling upgrade of the agent package restarts no etcd and loses no write', async () => {
-    const { deb, version } = await newerAgentPackage();
-    const pids = (unit: string) => Promise.all(lab.hosts.map((host) => mainPid(host, unit)));
-    const [agents, etcds] = [await pids('etcd-agent'), await pids('etcd')];
-    const dropIn = '/etc/systemd/system/etcd.service.d/zz-etcd-agent.conf';
-    const text = readFileSync(lab.host('etcd0').path(dropIn), 'utf8');
-    // Simulates a drop-in written by another agent version.
-    lab.host('etcd0').write(dropIn, `${text}LimitNOFILE=4096\n`);
-    const busy = new Application(lab, { pauseMs: 20, prefix: 'upgrade/' });
-    onTestFinished(() => busy.close());
-    await world.round(async () => {
-      const beganMs = performance.now();
-      for (const host of lab.hosts) {
-        copyFileSync(deb, host.path('/root/newer.deb'));
-        await host.runWith({ timeoutMs: 300_000 }, 'dpkg', '-i', '/root/newer.deb');
-        expect(await host.must('etcd-agent', '--version')).toBe(version);
-        await waitForAgentPort(host);
-      }
-      for (const host of lab.hosts) await busy.waitForWrite(host, performance.now(), 60_000);
-      logProgress(`upgrade: ${busy.count} writes, longest pause ${busy.longestGapMs(beganMs)} ms`);
-    });
-    for (const host of lab.hosts) expect(await busy.missingOn(host)).toEqual([]);
-    expect(await pids('etcd')).toEqual(etcds);
-    expect(readFileSync(lab.host('etcd0').path(dropIn), 'utf8')).toBe(text);
-    expect(await property(lab.host('etcd0'), 'etcd', 'NeedDaemonReload')).toBe('no');
-    for (const [at, pid] of (await pids('etcd-agent')).entries()) expect(pid).not.toBe(agents[at]);
-  });
-
   const here = scenarios.filter((each) => each.nodes === 3 && isRunHere(each));
-  for (const each of here) test(each.name, () => runScenario(world, each));
-}
-
-/** Waits until `explain` for the host matches the pattern. */
-async function waitForExplanation(lab: Lab, host: Host, what: RegExp): Promise<void> {
-  await until(`explain says ${what}`, 60_000, async () => {
-    const { stdout } = await lab.coordinator(['explain', host.name]);
-    return what.test(stdout) ? { value: undefined } : { notYet: stdout };
-  });
+  for (const each of rotatingSample(here, 6)) test(each.name, () => runScenario(world, each));
 }

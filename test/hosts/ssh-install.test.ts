@@ -2,7 +2,8 @@
  * Tests `coordinator install` and its failures against real sshd on three hosts. etcd0 is installed manually, etcd1 is
  * reached through an account with sudo, and etcd2 only through etcd0. The tests run in order.
  */
-import { copyFileSync, existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+
+import { copyFileSync, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { until } from './lab/commands.js';
@@ -10,10 +11,11 @@ import type { Host } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { healthy, initialise, waitForAgentPort } from './lab/operator.js';
-import { hostAddresses } from './lab/paths.js';
+import { hostAddresses, runDir } from './lab/paths.js';
 import { mainPid, property } from './lab/services.js';
 import { holdPackages, putIntoRepository, smallDeb } from './lab/small-deb.js';
 import * as ssh from './lab/ssh.js';
+import { withoutAgent } from './layouts/agents.js';
 
 interface Row {
   readonly node: string;
@@ -29,12 +31,7 @@ interface Row {
   };
 }
 
-// Each host has this checkout, no agent, and no package lists.
-await hostSuite((host) => {
-  rmSync(host.path('/usr/bin/etcd-agent'));
-  // Simulates a host that has never been online. Reading the lists would take apt several seconds.
-  rmSync(host.path('/var/lib/apt/lists'), { recursive: true });
-}, defineTests);
+await hostSuite(withoutAgent, defineTests);
 
 function defineTests(lab: Lab): void {
   const [etcd0, etcd1, etcd2] = [lab.host('etcd0'), lab.host('etcd1'), lab.host('etcd2')];
@@ -270,23 +267,29 @@ function defineTests(lab: Lab): void {
 
   describe('agent upgrade', () => {
     test('the installed agents bootstrap a cluster', async () => {
-      expect(await lab.coordinator(['bootstrap', '--yes'])).toMatchObject({ code: 0 });
+      await lab.expect(0, 'bootstrap', '--yes');
     });
 
-    test('an upgrade from a repository or a file restarts the agents but not etcd', async () => {
-      const pids = (unit: string) => Promise.all(lab.hosts.map((host) => mainPid(host, unit)));
+    test('an upgrade from a repository, or from a file with apply --converge, restarts the agents but not etcd', async () => {
+      const pids = (unit: string) => lab.onAll((host) => mainPid(host, unit));
       const [agents, etcds] = [await pids('etcd-agent'), await pids('etcd')];
       deb = await smallDeb('0.1.1');
       await putIntoRepository(etcd0, deb);
       const words = ['install', 'etcd0', '--repo', '--ssh-config', ssh.sshConfig];
       const fromRepository = await lab.coordinator(words);
       expect(fromRepository.stdout).toMatch(/^etcd0 .* upgraded .* 0\.1\.1 .* was 0\.1\.0/m);
-      const report = await install();
-      expect(report.code).toBe(0);
-      expect(report.etcd0).toMatchObject({ result: 'unchanged', version: '0.1.1' });
-      for (const row of [report.etcd1, report.etcd2])
-        expect(row).toMatchObject({ result: 'upgraded', version: '0.1.1' });
-      expect(report.stderr).toMatch(/next: coordinator --state \S+ status/);
+      const { stdout } = await lab.expect(
+        0,
+        'apply',
+        '-f',
+        join(runDir, 'cluster.yaml'),
+        '--converge',
+        '--yes',
+        ...options(deb),
+      );
+      expect(JSON.parse(stdout)).toMatchObject({ changed: true, stages: [{ name: 'update-agents' }] });
+      for (const host of lab.hosts)
+        expect(await host.must('dpkg-query', '-W', 'etcd-agent')).toContain('0.1.1');
       expect(await pids('etcd')).toEqual(etcds);
       for (const [at, pid] of (await pids('etcd-agent')).entries()) expect(pid).not.toBe(agents[at]);
       await healthy(lab);

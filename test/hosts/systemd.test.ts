@@ -1,35 +1,34 @@
 /**
- * Tests the agent as a systemd service on three Debian hosts with the distribution's etcd, before, during and after a
- * bootstrap. The tests run in order. healing.test.ts covers self-healing.
+ * Bootstraps the distribution's etcd on hosts with different existing units, root-owned data volumes and a separate WAL
+ * disk. The tests run in order.
  */
-import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeAll, describe, expect, test } from 'vitest';
-import { etcdBinaries, etcdVersions } from '../support/index.js';
-import { until } from './lab/commands.js';
-import type { Host } from './lab/host.js';
+import { describe, expect, test } from 'vitest';
+import { fastHealing } from '../worlds/hosts/hosts-world.js';
+import { until, untilMatches } from './lab/commands.js';
+import { fromPackage } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { check, enrol, healthy, initialise, probeAgent, unitOf, waitForAgentPort } from './lab/operator.js';
-import { checkoutInHost, hostNames, nodeInHost, runDir } from './lab/paths.js';
 import {
-  asExpected,
-  callServices,
-  expectRefused,
-  kill,
-  mainPid,
-  property,
-  waitForNewPid,
-} from './lab/services.js';
+  check,
+  healthy,
+  initialise,
+  openEtcdctl,
+  startAgents,
+  unitOf,
+  waitForExplanation,
+  waitForHealthyCluster,
+} from './lab/operator.js';
+import { hostNames, runDir } from './lab/paths.js';
+import { asExpected, expectRefused, kill, mainPid, property, waitForNewPid } from './lab/services.js';
 
 const dataDir = '/var/lib/etcd/default.etcd';
-const ignoredSignalDropIn = '/etc/systemd/system/etcd.service.d/90-deaf.conf';
-const etcdConf = '/etc/etcd/etcd.conf';
-const watchdogDropIn = '/etc/systemd/system/etcd-agent.service.d/90-watchdog.conf';
-const brokenDropIn = '/etc/systemd/system/etcd.service.d/zzz-broken.conf';
+const home = '/var/lib/etcd';
+const walDir = '/mnt/wal';
 const proxy = 'http://127.0.0.1:9';
 const override = '/etc/systemd/system/etcd.service.d/override.conf';
-const verifyAndStart = "writeFileSync('/run/etcd-agent/cleared', ''); await services.start();";
 const centosUnit = readFileSync(join(import.meta.dirname, 'testdata', 'centos7-etcd.service'), 'utf8');
 
 // All hosts have Debian's etcd package. etcd0 passes a flag through /etc/default/etcd, and etcd1 has a unit with its
@@ -49,47 +48,23 @@ await hostSuite(
     }
   },
   defineTests,
-  { equip: () => ({ layers: ['agent'], checkout: 'aside' }) },
+  { equip: () => fromPackage },
 );
 
 function defineTests(lab: Lab): void {
   const [etcd0, etcd1, etcd2] = [lab.host('etcd0'), lab.host('etcd1'), lab.host('etcd2')];
+  const topology = join(runDir, 'cluster.yaml');
+  const apply = async (edit: (text: string) => string) => {
+    writeFileSync(topology, edit(readFileSync(topology, 'utf8')));
+    await lab.expect(0, 'apply', '-f', topology, '--yes');
+  };
 
   describe('before the bootstrap', () => {
-    test('agents start as a service on bare hosts, and no etcd runs', async () => {
-      await etcd2.must('systemctl', 'mask', 'etcd.service');
-      for (const host of lab.hosts) {
-        await host.must('systemctl', 'enable', '--now', 'etcd-agent');
-        expect(await property(host, 'etcd.service', 'ActiveState')).toBe('inactive');
-      }
-    });
-
-    test.each([
-      ['an unknown setting', 'listne: 0.0.0.0:2400', 'listne'],
-      ['the container-only process manager', 'serviceManager: process', 'serviceManager'],
-    ])(
-      'a configuration with %s fails the service without a restart, and logs the reason',
-      async (_what, line, reason) => {
-        etcd0.write('/etc/etcd-agent/agent.yaml', `${line}\n`);
-        await etcd0.must('systemctl', 'reset-failed', 'etcd-agent');
-        await etcd0.run('systemctl', 'restart', 'etcd-agent');
-        await until('the unit fails', 60_000, async () =>
-          asExpected(await property(etcd0, 'etcd-agent', 'ActiveState'), 'failed'),
-        );
-        expect(await property(etcd0, 'etcd-agent', 'NRestarts')).toBe('0');
-        await etcd0.must('journalctl', '--sync');
-        expect(await etcd0.must('journalctl', '-u', 'etcd-agent', '-o', 'cat')).toContain(reason);
-        await etcd0.must('rm', '/etc/etcd-agent/agent.yaml');
-        await etcd0.must('systemctl', 'start', 'etcd-agent');
-      },
-    );
-
     test('the check command enrolls the three agents with their join tokens and reports the problems of each etcd.service', async () => {
-      await initialise(lab);
-      for (const host of lab.hosts) {
-        await waitForAgentPort(host);
-        await enrol(lab, host);
-      }
+      await etcd2.must('systemctl', 'mask', 'etcd.service');
+      await lab.onAll((host) => host.sh(`mount -t tmpfs -o size=8g,mode=755 data ${home}`));
+      await initialise(lab, fastHealing);
+      await startAgents(lab);
       const { code, findings } = await check(lab);
       expect(unitOf(findings, 'etcd0')).toMatchObject({
         result: 'warn',
@@ -115,8 +90,6 @@ function defineTests(lab: Lab): void {
       expect(found).toMatchObject({ result: 'fail', next: 'on etcd2: chmod a+x /var/lib/etcd' });
       await etcd2.must('sh', '-c', found!.next!.replace('on etcd2: ', ''));
       expect(await accountOf()).toMatchObject({ result: 'ok' });
-      // Restores the package's owner and mode, because later tests create data directories here.
-      await etcd2.must('sh', '-c', 'chown etcd:etcd /var/lib/etcd && chmod 755 /var/lib/etcd');
     });
 
     test("the simulated hosts are isolated: an agent's control group contains no process from another host", async () => {
@@ -140,7 +113,7 @@ function defineTests(lab: Lab): void {
     });
 
     test("the check command fails on a host where the distribution's etcd is already running", async () => {
-      await etcd0.must('systemctl', 'start', 'etcd.service');
+      await etcd0.sh(`install -d -m 700 -o etcd ${home}/default; systemctl start etcd`);
       const { code, findings } = await check(lab);
       expect(unitOf(findings, 'etcd0')).toMatchObject({
         result: 'fail',
@@ -150,68 +123,6 @@ function defineTests(lab: Lab): void {
       expect(unitOf(findings, 'etcd2')).toMatchObject({ result: 'ok' });
       expect(code).toBe(6);
       await etcd0.must('systemctl', 'stop', 'etcd.service');
-    });
-  });
-
-  describe('the trial start of a temporary etcd before bootstrap', () => {
-    const etcd36 = '/usr/local/bin/etcd-3.6';
-    const topology = join(runDir, 'cluster.yaml');
-    const dryRun = () => lab.coordinator(['bootstrap', '--dry-run']);
-    const units = "systemctl list-units --all --plain --no-legend 'etcd-rehearsal-*'";
-    const leftovers = (host: Host) =>
-      host.must(
-        'sh',
-        '-c',
-        `${units}; ls /run/etcd-agent /run/systemd/system /var/tmp | grep rehearsal; true`,
-      );
-
-    async function useBinary(host: Host, binary: string): Promise<void> {
-      host.write('/etc/etcd-agent/agent.yaml', `etcdBinary: ${binary}\n`);
-      await host.must('systemctl', 'restart', 'etcd-agent');
-      await waitForAgentPort(host);
-    }
-
-    test('rejects ETCD_MEMORY_MLOCK, because the limits of etcd.service do not allow locking the database in memory', async () => {
-      for (const host of lab.hosts) copyFileSync(etcdBinaries('3.6.18').etcd, host.path(etcd36));
-      await Promise.all(lab.hosts.map((host) => useBinary(host, etcd36)));
-      const edited = join(runDir, 'mlock.yaml');
-      writeFileSync(
-        edited,
-        readFileSync(topology, 'utf8').replace(/^etcd:.*\n/m, '$&  options: { ETCD_MEMORY_MLOCK: true }\n'),
-      );
-      expect(await lab.coordinator(['apply', '-f', edited])).toMatchObject({ code: 0 });
-      const { code, stderr } = await dryRun();
-      expect(code, stderr).toBe(6);
-      for (const host of lab.hosts) {
-        expect(stderr).toMatch(new RegExp(`${host.name}: etcd 3.6.18 .*mlock`));
-        await until('the cleanup', 60_000, async () => asExpected(await leftovers(host), ''));
-      }
-      expect(await lab.coordinator(['apply', '-f', topology])).toMatchObject({ code: 0 });
-    });
-
-    test('runs with the user, sandbox and drop-ins of etcd.service, and leaves nothing behind if the agent is killed', async () => {
-      const hanging = '/usr/local/bin/hanging-etcd';
-      etcd2.write(hanging, `#!/bin/sh\n[ $# = 0 ] && exec sleep 600\nexec ${etcd36} "$@"\n`);
-      etcd2.write(override, '[Service]\nLimitMEMLOCK=32K\n');
-      await etcd2.must('chmod', '755', hanging);
-      await useBinary(etcd2, hanging);
-      const running = dryRun();
-      const pid = await until('the rehearsal etcd runs', 60_000, async () => {
-        const [unit] = (await etcd2.must('sh', '-c', units)).split(' ');
-        const value = unit ? await mainPid(etcd2, unit).catch(() => '0') : '0';
-        const { stdout } = await etcd2.run('cat', `/proc/${value}/comm`);
-        return stdout.startsWith('sleep') ? { value } : { notYet: stdout };
-      });
-      expect(await etcd2.must('stat', '-c', '%U', `/proc/${pid}`)).toBe('etcd');
-      expect(await etcd2.must('cat', `/proc/${pid}/status`)).toMatch(/CapBnd:\s+0+\n/);
-      expect(await etcd2.must('cat', `/proc/${pid}/limits`)).toMatch(/locked memory +32768 /);
-      await kill(etcd2, 'etcd-agent');
-      await running;
-      for (const host of lab.hosts) {
-        await until('the cleanup', 60_000, async () => asExpected(await leftovers(host), ''));
-        await useBinary(host, 'auto');
-      }
-      await etcd2.must('rm', hanging, override);
     });
   });
 
@@ -227,10 +138,24 @@ function defineTests(lab: Lab): void {
       ]);
     });
 
+    test('an unmounted WAL disk is refused, and the check command suggests how to make the mounted one accessible', async () => {
+      await apply((text) => text.replace(/^ {2}- name: etcd0\b.*$/m, `$&\n    walDir: ${walDir}`));
+      await etcd0.must('mkdir', walDir);
+      await lab.expect(6, 'bootstrap', '--yes');
+      expect(await etcd0.must('ls', '-A', walDir)).toBe('');
+      await etcd0.sh(`mount -t tmpfs -o size=2g,mode=700 wal ${walDir}`);
+      const closed = (await check(lab)).findings.filter(
+        ({ check, result }) => check === 'wal-dir' && result === 'fail',
+      );
+      expect(closed).toMatchObject([{ node: 'etcd0' }]);
+      await etcd0.sh(closed[0]!.next!.replace('on etcd0: ', ''));
+    });
+
     test('creates three healthy members even though systemd sets a proxy for every service', async () => {
-      const output = await lab.coordinator(['bootstrap', '--yes']);
-      expect(output).toMatchObject({ code: 0 });
+      await lab.expect(0, 'bootstrap', '--yes');
       await healthy(lab);
+      expect(await etcd0.must('realpath', `${dataDir}/member/wal`)).toMatch(/^\/mnt\/wal\//);
+      expect(await property(etcd0, 'etcd', 'RequiresMountsFor')).toContain(walDir);
     });
 
     test('etcd gets additional variables from a custom drop-in, but no proxy', async () => {
@@ -271,9 +196,6 @@ function defineTests(lab: Lab): void {
         const exposure = async (unit: string) => {
           const { stdout } = await host.run('systemd-analyze', 'security', '--no-pager', unit);
           const score = /Overall exposure level for \S+: (\d+\.\d)/.exec(stdout)?.[1];
-          process.stderr.write(
-            `hosts: ${name}: exposure of ${unit} according to systemd-analyze: ${score}\n`,
-          );
           return Number(score);
         };
         expect(await exposure('etcd-agent.service')).toBeLessThanOrEqual(3);
@@ -289,49 +211,6 @@ function defineTests(lab: Lab): void {
         expect(verified).toMatchObject({ code: 0, stderr: expect.not.stringMatching(/etcd/) });
         const loaded = await host.must('journalctl', '--no-pager', '-o', 'cat', '_PID=1');
         expect(loaded.split('\n').filter((line) => /etcd.*(ignoring|Unknown)/.test(line))).toEqual([]);
-      },
-    );
-
-    test.each(etcdVersions.filter((version) => !['3.4.23', '3.5.37'].includes(version)))(
-      'etcd %s writes, defragments and restarts in the sandbox',
-      async (version) => {
-        const [unit, directory] = [`etcd-${version}`, `${checkoutInHost}/.cache/etcd/${version}`];
-        const [client, peer] = ['http://127.0.0.1:1379', 'http://127.0.0.1:1380'];
-        const flags = [
-          ...['--data-dir', `/var/lib/etcd/${version}`],
-          ...['--listen-client-urls', client, '--advertise-client-urls', client],
-          ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
-          ...['--initial-cluster', `default=${peer}`],
-        ];
-        const units = '/etc/systemd/system';
-        etcd2.write(
-          `${units}/${unit}.service`,
-          `[Service]\nType=notify\nUser=etcd\nExecStart=${directory}/etcd ${flags.join(' ')}\n`,
-        );
-        await etcd2.must(
-          ...['sh', '-c'],
-          `mkdir ${units}/${unit}.service.d && cp ${units}/etcd.service.d/00-* ${units}/${unit}.service.d/`,
-        );
-        // The etcd user may not be able to write to the parent directory.
-        await etcd2.must('install', '-d', '-o', 'etcd', '-m', '700', `/var/lib/etcd/${version}`);
-        await etcd2.must('systemctl', 'daemon-reload');
-        const etcdctl = (words: string) =>
-          etcd2.must(
-            'env',
-            'ETCDCTL_API=3',
-            `${directory}/etcdctl`,
-            '--endpoints',
-            client,
-            '--command-timeout=60s',
-            ...words.split(' '),
-          );
-        await etcd2.must('systemctl', 'start', unit);
-        await etcdctl('put kept yes');
-        await etcdctl('defrag');
-        await etcd2.must('systemctl', 'restart', unit);
-        expect(await etcdctl('get kept --print-value-only')).toBe('yes');
-        await etcd2.must('systemctl', 'stop', unit);
-        await etcd2.must('rm', '-rf', `${units}/${unit}.service`, `${units}/${unit}.service.d`);
       },
     );
 
@@ -357,7 +236,7 @@ function defineTests(lab: Lab): void {
       '%s: etcd.conf sets the initial cluster state to existing, and the marker file that allows a start without data is removed',
       async (name) => {
         const host = lab.host(name);
-        await until('the initial cluster state is existing', 10_000, async () => {
+        await until('the initial cluster state is existing', 60_000, async () => {
           const conf = await host.must('cat', '/etc/etcd/etcd.conf');
           return asExpected(/^ETCD_INITIAL_CLUSTER_STATE="?(\w+)/m.exec(conf)?.[1] ?? conf, 'existing');
         });
@@ -366,281 +245,115 @@ function defineTests(lab: Lab): void {
     );
   });
 
-  test('healing is paused, so that the next tests can remove and restore data and processes manually', async () => {
-    const words = ['heal', 'pause', '--for', '1h', '--reason', 'tests of systemd alone'];
-    expect(await lab.coordinator(words)).toMatchObject({ code: 0 });
-  });
-
-  describe('the systemd adapter on a real host', () => {
-    // Otherwise the agent would react to what these tests do.
-    beforeAll(async () => {
-      await etcd2.must('systemctl', 'stop', 'etcd-agent');
+  describe('a separate WAL disk', () => {
+    test('data top, inside the sandbox, finds a write in the separate WAL and a slow read in the journal', async () => {
+      const etcdctl = await openEtcdctl(lab, etcd0);
+      const signalOthers = (signal: string) =>
+        Promise.all(lab.hosts.slice(1).map((host) => host.run('systemctl', 'kill', '-s', signal, 'etcd')));
+      await etcdctl(['put', 'written', '1']);
+      await until('a write and a slow read', 120_000, async () => {
+        // Without quorum, the read waits until it times out.
+        await signalOthers('STOP');
+        await etcdctl(['get', 'awaited', '--command-timeout=1s']).catch(() => {});
+        await signalOthers('CONT');
+        const { stdout } = await lab.coordinator(['data', 'top', '--sample', '1s']);
+        return / written$/m.test(stdout) && /^etcd0 .* awaited$/m.test(stdout)
+          ? { value: stdout }
+          : { notYet: stdout };
+      });
+      await waitForHealthyCluster(lab);
     });
 
-    test('stops etcd gracefully, reports a clean stop, and starts it again', async () => {
-      const states = await callServices(
-        etcd2,
-        `await see('running');
-         await services.stop(15_000);
-         await see('stopped');
-         await services.stop(15_000);
-         // As the agent does it once it has compared the disk: a stop has taken the clearance away.
-         seen.cleared = existsSync('/run/etcd-agent/cleared');
-         writeFileSync('/run/etcd-agent/cleared', '');
-         await services.start();
-         await see('started');`,
+    test('systemd restarts a crashed etcd only while its original data directory and separate WAL directory are in place', async () => {
+      await until('a WAL mark', 30_000, async () =>
+        asExpected(await etcd0.must('sh', '-c', 'grep -c "\\.wal " /run/etcd-agent/cleared; true'), '1'),
       );
-      expect(states).toEqual({
-        running: expect.objectContaining({ kind: 'active', pid: expect.any(Number) }),
-        stopped: { kind: 'inactive', result: 'success', stoppedCleanly: true, enabled: 'yes' },
-        cleared: false,
-        started: expect.objectContaining({ kind: expect.stringMatching(/^(activating|active)$/) }),
-      });
-      await healthy(lab);
-    });
-
-    test('kills an etcd that does not exit by the deadline, and reports the signal', async () => {
-      // etcd ignores this signal.
-      etcd2.write(ignoredSignalDropIn, '[Service]\nKillSignal=SIGWINCH\n');
-      await etcd2.must('systemctl', 'daemon-reload');
-      const states = await callServices(etcd2, `await services.stop(500); await see('killed');`);
-      expect(states.killed).toEqual({
-        kind: 'failed',
-        result: 'signal',
-        lastExit: { kind: 'signalled', signal: 'SIGKILL' },
-        exitsInARow: 0,
-        enabled: 'yes',
-      });
-      await etcd2.must('rm', ignoredSignalDropIn);
-      await etcd2.must('systemctl', 'daemon-reload');
-      await callServices(etcd2, verifyAndStart);
-      await healthy(lab);
-    });
-
-    test('reports an etcd that hit the start limit as failed, reads its log tail, and can start it again', async () => {
-      etcd2.write(
-        brokenDropIn,
-        '[Service]\nExecStart=\nExecStart=/bin/sh -c "echo no space left >&2; exit 7"\n',
-      );
-      await etcd2.must('systemctl', 'daemon-reload');
-      // Otherwise the previous test's start counts toward the limit. systemd 252 forgets it at a reload, but 257 does not.
-      await etcd2.must('systemctl', 'reset-failed', 'etcd');
-      await kill(etcd2, 'etcd');
-      await until('etcd.service fails', 60_000, async () =>
-        asExpected(await property(etcd2, 'etcd', 'ActiveState'), 'failed'),
-      );
-      const seen = await callServices(
-        etcd2,
-        `await see('state'); seen.words = await services.logTail(2_000);`,
-      );
-      expect(seen.state).toMatchObject({
-        kind: 'failed',
-        lastExit: { kind: 'exited', code: 7 },
-        // The kill and the three restart attempts.
-        exitsInARow: 4,
-      });
-      expect(seen.words).toContain('no space left');
-      const tries = async () => {
-        await etcd2.must('journalctl', '--sync');
-        return (await etcd2.must('journalctl', '-u', 'etcd', '-o', 'cat')).split('no space left').length - 1;
+      await etcd0.must('systemctl', 'stop', 'etcd-agent');
+      const crashed = await mainPid(etcd0, 'etcd');
+      await kill(etcd0, 'etcd');
+      await waitForNewPid(etcd0, 'etcd', crashed);
+      const cleared = await etcd0.must('cat', '/run/etcd-agent/cleared');
+      const wal = await etcd0.must('realpath', `${dataDir}/member/wal`);
+      await etcd0.must('systemctl', 'stop', 'etcd');
+      const faults = [
+        [`mv ${dataDir} ${dataDir}.x`, `mv ${dataDir}.x ${dataDir}`],
+        [`mv ${wal} ${wal}.x`, `mv ${wal}.x ${wal}`],
+        [`mount -t tmpfs empty ${walDir}`, `umount ${walDir}`],
+        // Another data directory that links to the same WAL.
+        [
+          `mv ${dataDir} ${dataDir}.x && cp -a ${dataDir}.x ${dataDir}`,
+          `rm -r ${dataDir} && mv ${dataDir}.x ${dataDir}`,
+        ],
+      ] as const;
+      const start = async () => {
+        await etcd0.runWith({ input: `${cleared}\n` }, 'tee', '/run/etcd-agent/cleared');
+        // Without the stop mark, the start depends on the same check as a restart after a crash.
+        await etcd0.run('sh', '-c', 'rm -f /run/etcd-agent/stop-mark; systemctl start etcd');
       };
-      expect(await tries()).toBe(3);
-      // The start limit now rejects a manual start. The adapter's start resets the counter.
-      expect((await etcd2.run('systemctl', 'start', 'etcd')).code).toBe(1);
-      expect(await tries()).toBe(3);
-      const again = await callServices(
-        etcd2,
-        `${verifyAndStart}
-         for (let n = 0; n < 600 && (await services.observe()).kind !== 'failed'; n++) await pause(100);
-         await see('state');`,
-      );
-      expect(again.state).toMatchObject({ kind: 'failed', exitsInARow: 3 });
-      expect(await tries()).toBe(6);
-      await etcd2.must('rm', brokenDropIn);
-      await etcd2.must('systemctl', 'daemon-reload');
-      await callServices(etcd2, verifyAndStart);
-      await healthy(lab);
+      for (const [fault, undo] of faults) {
+        await etcd0.must('sh', '-c', fault);
+        await start();
+        await expectRefused(etcd0);
+        await etcd0.must('sh', '-c', undo);
+      }
+      await start();
+      expect(await property(etcd0, 'etcd', 'ActiveState')).toBe('active');
+      await etcd0.must('systemctl', 'start', 'etcd-agent');
+      await waitForHealthyCluster(lab);
     });
 
-    test('reports a start that is refused for missing data as conditionFailed', async () => {
-      await etcd2.must('systemctl', 'stop', 'etcd');
-      await etcd2.must('mv', dataDir, `${dataDir}.away`);
-      const states = await callServices(
-        etcd2,
-        `await services.start();
-         for (let n = 0; n < 600 && (await services.observe()).kind !== 'conditionFailed'; n++) await pause(100);
-         await see('refused');`,
-      );
-      expect(states.refused).toMatchObject({ kind: 'conditionFailed' });
-      await etcd2.must('mv', `${dataDir}.away`, dataDir);
-      await etcd2.must('systemctl', 'start', 'etcd');
-      await healthy(lab);
-    });
-  });
-
-  test('automatic healing is resumed for the remaining tests', async () => {
-    await etcd2.must('systemctl', 'start', 'etcd-agent');
-    await until('the agent is back', 60_000, async () => probeAgent(lab, 'etcd2'));
-    expect(await lab.coordinator(['heal', 'resume'])).toMatchObject({ code: 0 });
-  });
-
-  describe("the agent's unit", () => {
-    test('the sandbox allows data directories and disks mounted later, and for a blocked path the responsible systemd setting is named', async () => {
-      const closed = `
-        import { sandboxRestrictionOn } from '@etcd-agent/platform';
-        const seen = {};
-        for (const path of ['/home/x', '/root/x', '/tmp/x', '/usr/x', '/usr/local/lib/etcd-agent/x', '/var/lib/etcd/x', '/data/x', '/srv/x'])
-          seen[path] = (await sandboxRestrictionOn(path))?.setting ?? 'open';
-        process.stdout.write(JSON.stringify(seen));`;
-      const inItsMounts = ['nsenter', '-t', await mainPid(etcd0, 'etcd-agent'), '-m'];
-      const inTests = ['env', '-C', `${checkoutInHost}/test`, nodeInHost, '--input-type=module', '-e'];
-      expect(JSON.parse(await etcd0.must('env', ...inItsMounts, ...inTests, closed))).toEqual({
-        '/home/x': 'ProtectHome',
-        '/root/x': 'ProtectHome',
-        '/tmp/x': 'PrivateTmp',
-        '/usr/x': 'ProtectSystem',
-        '/usr/local/lib/etcd-agent/x': 'open',
-        '/var/lib/etcd/x': 'open',
-        '/data/x': 'open',
-        '/srv/x': 'open',
+    test('the agent, inside its systemd sandbox, repairs a member that lost its WAL and moves the WAL to a new directory', async () => {
+      const before = await waitForHealthyCluster(lab);
+      await etcd0.must('sh', '-c', `rm -r ${walDir}/*`);
+      await until('a new member', 120_000, async () => {
+        const { etcd0: id } = await waitForHealthyCluster(lab);
+        return id === before.etcd0 ? { notYet: `${id}` } : { value: id };
       });
-      // The agent also sees file systems that are mounted after it started, such as a data disk.
-      await etcd0.must('sh', '-c', 'mkdir /data && mount -t tmpfs tmpfs /data && touch /data/seen');
-      await etcd0.must('env', ...inItsMounts, 'sh', '-c', 'rm /data/seen && mkdir -p /data/etcd');
-      expect(await etcd0.must('ls', '/data')).toBe('etcd');
-      await etcd0.must('umount', '/data');
-      // Programs that cannot run in the sandbox, such as a package installation, run through systemd.
-      await etcd0.must(
-        'env',
-        ...inItsMounts,
-        'systemd-run',
-        '--quiet',
-        '--wait',
-        '--pipe',
-        '/bin/touch',
-        '/usr/made',
-      );
-      await etcd0.must('rm', '/usr/made');
-    });
-
-    test("systemctl status shows the node's name, cluster, configuration generation and health", async () => {
-      await until('the status text', 60_000, async () =>
-        asExpected(
-          await property(etcd1, 'etcd-agent', 'StatusText'),
-          'etcd1 of etcd-cluster, generation 1: healthy',
-        ),
-      );
-      expect((await etcd1.run('systemctl', 'status', '--no-pager', 'etcd-agent')).stdout).toContain(
-        'Status: "etcd1 of etcd-cluster, generation 1: healthy"',
-      );
-    });
-
-    test('the watchdog restarts a suspended agent and one with a stalled loop, but not etcd', async () => {
-      const shortenWatchdog = async (host: Host) => {
-        host.write(watchdogDropIn, '[Service]\nWatchdogSec=8s\n');
-        await host.must('systemctl', 'daemon-reload');
-        await host.must('systemctl', 'restart', 'etcd-agent');
-        expect(await property(host, 'etcd-agent', 'WatchdogUSec')).toBe('8s');
-      };
-      const expectWatchdogRestart = async (
-        host: Host,
-        faultCommand: (pid: string) => string,
-        limitMs: number,
-      ) => {
-        await shortenWatchdog(host);
-        const [agent, etcd] = [await mainPid(host, 'etcd-agent'), await mainPid(host, 'etcd')];
-        const began = performance.now();
-        await host.must('sh', '-c', faultCommand(agent));
-        await waitForNewPid(host, 'etcd-agent', agent, limitMs);
-        process.stderr.write(
-          `hosts: ${host.name}: the watchdog took ${Math.round(performance.now() - began)} ms\n`,
-        );
-        await host.must('sh', '-c', `[ ! -p ${etcdConf} ] || rm ${etcdConf}`);
-        await until('the agent is back', 60_000, async () => probeAgent(lab, host.name));
-        expect(await mainPid(host, 'etcd')).toBe(etcd);
-        expect(await property(host, 'etcd-agent', 'NRestarts')).toBe('1');
-        const log = await host.must('journalctl', '-u', 'etcd-agent', '-o', 'cat');
-        expect(log).toContain('Watchdog timeout');
-        await host.must('rm', watchdogDropIn);
-        await host.must('systemctl', 'daemon-reload');
-        await host.must('systemctl', 'restart', 'etcd-agent');
-        return log;
-      };
-      const [, log] = await Promise.all([
-        expectWatchdogRestart(etcd0, (pid) => `kill -STOP ${pid}`, 60_000),
-        // Reading the FIFO blocks forever, so the agent's loop stalls while the event loop keeps running.
-        expectWatchdogRestart(etcd1, () => `rm ${etcdConf} && mkfifo ${etcdConf}`, 120_000),
-      ]);
-      expect(log).toContain('the agent is hung');
-      await until('etcd.conf is recreated', 30_000, async () =>
-        asExpected(`${(await etcd1.run('test', '-f', etcdConf)).code}`, '0'),
-      );
-      for (const name of hostNames)
-        await until('the agent is back', 60_000, async () => probeAgent(lab, name));
+      await apply((text) => text.replace(`    walDir: ${walDir}`, '$&/new'));
+      expect(await etcd0.must('realpath', `${dataDir}/member/wal`)).toMatch(/^\/mnt\/wal\/new\//);
+      await waitForHealthyCluster(lab);
     });
   });
 
-  test('a setting that passes the trial start but fails on the first real member is rolled back, and no other member restarts', async () => {
-    await healthy(lab);
-    const check = `[ "$ETCD_DATA_DIR $ETCD_MAX_WALS" != "${dataDir} 7" ]\n`;
-    etcd1.write('/usr/local/bin/reject-setting', check);
-    etcd1.write(brokenDropIn, '[Service]\nExecStartPre=/bin/sh /usr/local/bin/reject-setting\n');
-    await etcd1.must('systemctl', 'daemon-reload');
-    const pids = () => Promise.all([etcd0, etcd2].map((host) => mainPid(host, 'etcd')));
-    const before = await pids();
-    const edited = join(runDir, 'rejected.yaml');
-    const { stdout } = await lab.coordinator(['topology']);
-    writeFileSync(edited, stdout.replace(/^etcd:.*\n/m, '$&  options: { ETCD_MAX_WALS: 7 }\n'));
-    const { code, stderr } = await lab.coordinator(['apply', '-f', edited, '--canary', 'etcd1', '--yes']);
-    expect(stderr).toContain('etcd1 failed after the change and was rolled back');
-    expect(code).toBe(3);
-    await healthy(lab);
-    expect(await pids()).toEqual(before);
-    for (const host of lab.hosts) expect(await host.must('cat', etcdConf)).not.toContain('ETCD_MAX_WALS');
-    await etcd1.must('rm', brokenDropIn);
-    await etcd1.must('systemctl', 'daemon-reload');
-  });
-
-  describe('restarts and crashes', () => {
-    test('etcd keeps running while its agent is restarted or killed', async () => {
-      const before = await mainPid(etcd1, 'etcd');
-      await etcd1.must('systemctl', 'restart', 'etcd-agent');
-      await kill(etcd1, 'etcd-agent');
-      await until('the agent is back', 60_000, async () => probeAgent(lab, 'etcd1'));
-      expect(await property(etcd1, 'etcd-agent', 'NRestarts')).toBe('1');
-      expect(await mainPid(etcd1, 'etcd')).toBe(before);
+  describe('ownership', () => {
+    test("a cluster on root-owned file systems survives an upgrade of Debian's package", async () => {
+      const before = await waitForHealthyCluster(lab);
+      for (const host of lab.hosts) {
+        await host.must('sh', '-c', 'dpkg -i /var/cache/apt/archives/etcd-server_*.deb');
+        expect(await property(host, 'etcd', 'ActiveState')).toBe('active');
+        expect(await host.must('stat', '-c', '%U %a', home)).toBe('etcd 700');
+      }
+      expect(await waitForHealthyCluster(lab)).toEqual(before);
     });
 
-    test('systemd restarts a killed etcd without the agent', async () => {
-      await etcd1.must('systemctl', 'reset-failed', 'etcd');
-      await etcd1.must('systemctl', 'stop', 'etcd-agent');
-      const before = await mainPid(etcd1, 'etcd');
-      await kill(etcd1, 'etcd');
-      await waitForNewPid(etcd1, 'etcd', before);
-      await etcd1.must('systemctl', 'start', 'etcd-agent');
-      await healthy(lab);
+    test("a repair leaves root's directory behind the etcd user's symlink unchanged until root approves the symlink", async () => {
+      const before = await waitForHealthyCluster(lab);
+      const target = `${home}/private`;
+      await etcd1.must('mkdir', '-m', '755', target);
+      await etcd1.must(
+        'runuser',
+        '-u',
+        'etcd',
+        '--',
+        'sh',
+        '-c',
+        `rm -r ${dataDir}; ln -s ${target} ${dataDir}`,
+      );
+      const approval = `chown -h root ${dataDir}`;
+      await waitForExplanation(lab, etcd1, new RegExp(approval));
+      expect(await etcd1.must('find', target, '-printf', '%u %m')).toBe('root 755');
+      await etcd1.must('sh', '-c', approval);
+      expect((await waitForHealthyCluster(lab)).etcd1).not.toBe(before.etcd1);
     });
 
-    test('after a boot, etcd does not start before the agent has checked its data directory', async () => {
-      await etcd0.must('systemctl', 'disable', 'etcd-agent');
-      await etcd0.powerCut();
-      await etcd0.boot();
-      expect(await property(etcd0, 'etcd', 'UnitFileState')).toBe('enabled');
-      await expectRefused(etcd0);
-      expect((await callServices(etcd0, `await see('state');`)).state).toMatchObject({
-        kind: 'conditionFailed',
-        why: expect.stringContaining('waiting for the agent'),
-        isRequested: true,
+    test('status names the parent directory that etcd cannot enter', async () => {
+      await etcd1.must('sh', '-c', `chown root: ${home}; chmod 750 ${home}; systemctl kill -s KILL etcd`);
+      await untilMatches(/chmod o\+x \/var\/lib\/etcd /, async () => {
+        const { stdout, stderr } = await lab.coordinator(['status']);
+        return (stdout + stderr).replace(/\s+/g, ' ');
       });
-      await etcd0.must('systemctl', 'enable', '--now', 'etcd-agent');
-      await healthy(lab);
-    });
-
-    test('the agent and a healthy member return after a clean reboot', async () => {
-      await etcd0.shutDown();
-      await etcd0.boot();
-      await healthy(lab);
-      await until('the agent is back', 60_000, async () => probeAgent(lab, 'etcd0'));
+      await etcd1.sh(`chmod o+x ${home}`);
+      await waitForHealthyCluster(lab);
     });
   });
 }

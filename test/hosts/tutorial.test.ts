@@ -1,26 +1,48 @@
-/** Replays docs/tutorials/production.md on bare hosts, with a real S3 server and a webhook receiver. */
+/**
+ * Replays docs/tutorials/production.md on bare hosts, with a real S3 server and a webhook receiver. Then loses the
+ * cluster and its coordinator under load, and replays docs/guides/lost-cluster.md.
+ */
+
+import { copyFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
+import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { expect, test } from 'vitest';
+import { Bucket } from '@etcd-agent/offsite';
+import { afterAll, expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
 import { listen } from '../support/s3-front.js';
-import { s3Missing, s3NotRun, startS3Server } from '../support/s3-server.js';
+import { startS3Server } from '../support/s3-server.js';
 import { readTutorial } from '../support/tutorial.js';
+import { needs } from '../tools/needs.js';
+import { Application } from './lab/application.js';
+import { until, waitMsMax } from './lab/commands.js';
+import { bare } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
+import { runDir } from './lab/paths.js';
 import { relayIntoLab } from './lab/relay.js';
 import { equipOperator, replay } from './lab/replay.js';
+import { loseHosts } from './lab/total-loss.js';
 
-if (s3Missing) test.skip(s3NotRun('the production tutorial'), () => {});
-else await hostSuite(() => {}, defineTests, { equip: () => ({ layers: [], checkout: 'no' }) });
+const recoveryFile = join(runDir, 'recovery.txt');
+
+if (needs('s3', 'etcd 3.6.18')) await hostSuite(() => {}, defineTests, { equip: () => bare });
 
 function defineTests(lab: Lab): void {
-  test('the production tutorial creates a cluster with backups and alerts, and enables repairs last', async ({
-    onTestFinished,
-  }) => {
-    const first = lab.host('etcd0');
+  const first = lab.host('etcd0');
+  const guide = readTutorial('../guides/lost-cluster.md', {})[0]!;
+  const cleanups: (() => unknown)[] = [];
+  let bucket: Bucket;
+  let application: Application;
+  let lostKeys: string[];
+  afterAll(async () => {
+    for (const cleanup of cleanups.reverse()) await cleanup();
+  });
+
+  test('the production tutorial creates a cluster with backups and alerts, and enables repairs last', async () => {
     const s3 = await startS3Server();
-    onTestFinished(() => s3.stop());
+    cleanups.push(() => s3.stop());
+    bucket = new Bucket({ ...(await s3.createBucket()), prefix: 'etcd' }, s3.credentials.full);
     const events: string[] = [];
     const receiver = await listen(
       createServer((request, response) => {
@@ -30,10 +52,10 @@ function defineTests(lab: Lab): void {
         );
       }),
     );
-    onTestFinished(receiver.stop);
+    cleanups.push(receiver.stop);
     const urlInLab = async (port: number) => {
       const relay = await relayIntoLab(port);
-      onTestFinished(relay.stop);
+      cleanups.push(relay.stop);
       return `http://${relay.address}`;
     };
     await equipOperator(lab, first);
@@ -43,7 +65,7 @@ function defineTests(lab: Lab): void {
       WEBHOOK_URL: await urlInLab(receiver.port),
       CHECKSUM: etcdArchive(first.path('/root'), '3.6.18').sha256,
       'https://s3.eu-central-1.amazonaws.com': await urlInLab(Number(new URL(s3.endpoint).port)),
-      'example-etcd-backups': (await s3.createBucket()).bucket,
+      'example-etcd-backups': bucket.destination.bucket,
     });
     const watchOnly = async () => /to enable healing/.test(await replay(first, 'coordinator explain etcd1'));
 
@@ -54,6 +76,7 @@ function defineTests(lab: Lab): void {
       }
       if (block === blocks.at(-1)) {
         expect(await watchOnly()).toBe(true);
+        copyFileSync(first.path('/root/recovery.txt'), recoveryFile);
         await first.must('rm', '/root/recovery.txt');
       }
       const output = await replay(first, block.text);
@@ -70,4 +93,44 @@ function defineTests(lab: Lab): void {
     await first.must('test', '-s', '/root/app/client.pem', '-a', '-s', '/root/etcd-prod/rules.yml');
     await first.must('test', '-s', '/usr/share/doc/etcd-coordinator/tutorials/production.md');
   }, 900_000);
+
+  test('the guide rebuilds the cluster on empty hosts, and loses at most 10 s of writes', async () => {
+    // The application reads its certificate from this directory.
+    cpSync(first.path('/var/lib/etcd-coordinator'), lab.stateDir, { recursive: true });
+    application = new Application(lab);
+    cleanups.push(() => application.close());
+    const archive = '/root/etcd-v3.6.18-linux-amd64.tar.gz';
+    const webhookUrl = '/etc/etcd-coordinator/webhook-url';
+    const keptFiles = {
+      '/root/recovery.txt': readFileSync(recoveryFile),
+      '/root/s3.ini': readFileSync(first.path('/etc/etcd-coordinator/s3-credentials')),
+      [archive]: readFileSync(first.path(archive)),
+      [webhookUrl]: readFileSync(first.path(webhookUrl)),
+    };
+    const durableKeys = await loseHosts(lab.hosts, bucket, application);
+    await lab.onAll((host) => host.reinstall());
+    await lab.onAll((host) => host.boot());
+    await equipOperator(lab, first);
+    await first.sh('dpkg -i /root/etcd-coordinator_*.deb; mkdir -p /etc/etcd-coordinator');
+    for (const [path, bytes] of Object.entries(keptFiles))
+      writeFileSync(first.path(path), bytes, { mode: 0o600 });
+
+    const output = await replay(first, guide.text, 0, { answer: 'prod' });
+
+    expect(output.match(/Type the name/g)).toHaveLength(1);
+    expect(output).toMatch(/Recovery point: revision \d+.*\s+from s3:\S+ and the archived log/);
+    lostKeys = await application.missingOn(first);
+    expect(durableKeys.filter((key) => lostKeys.includes(key))).toEqual([]);
+  }, 900_000);
+
+  test('backups continue, and running the command again keeps the new writes', async () => {
+    await application.waitForWrite(first);
+    expect(await replay(first, guide.text)).toContain('already rebuilt');
+    expect(await application.missingOn(first)).toEqual(lostKeys);
+    await until('a healthy status', waitMsMax, async () => {
+      const { code, stdout, stderr } = await first.run('coordinator', 'status');
+      return code === 0 ? { value: true } : { notYet: stdout + stderr };
+    });
+    await replay(first, 'coordinator backup verify --recovery-file recovery.txt');
+  });
 }

@@ -3,32 +3,30 @@
  * power during the upgrade and during an address change, and the same command resumes each time. The tests run in
  * order.
  */
-import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
+import { needs } from '../tools/needs.js';
 import { fastHealing } from '../worlds/hosts/hosts-world.js';
 import { Application } from './lab/application.js';
 import { until } from './lab/commands.js';
+import { installEtcdctl } from './lab/etcd-packages.js';
 import { setEtcdSource } from './lab/etcd-source.js';
 import { fromPackage, type Host } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { addAddress, removeAddress } from './lab/network.js';
-import { enrol, healthy, initialise, waitForAgentPort, waitForHealthyCluster } from './lab/operator.js';
-import { checkout, runDir, subnet } from './lab/paths.js';
+import { createCluster, healthy, waitForAgentPort, waitForHealthyCluster } from './lab/operator.js';
+import { runDir, subnet } from './lab/paths.js';
 
 /** An unused address in the lab's subnet. */
 const newAddress = '192.168.124.33';
 const current = '/usr/local/lib/etcd-agent/etcd/current/etcd';
 
-await hostSuite(
-  // Restoring a snapshot needs etcdctl, which Debian ships in etcd-client and not in etcd-server.
-  (host) =>
-    copyFileSync(join(checkout, '.cache', 'etcd', '3.4.23', 'etcdctl'), host.path('/usr/bin/etcdctl')),
-  defineTests,
-  { equip: () => fromPackage, release: 'bookworm' },
-);
+if (needs('etcd 3.5.37'))
+  await hostSuite(installEtcdctl, defineTests, { equip: () => fromPackage, release: 'bookworm' });
 
 interface Agent {
   readonly name: string;
@@ -39,9 +37,7 @@ function defineTests(lab: Lab): void {
   let application: Application | undefined;
   afterAll(() => application?.close());
   const upgrade = () =>
-    lab.coordinator(['upgrade', '--yes', '--snapshot', join(runDir, `before-${Date.now()}.db`)], {
-      timeoutMs: 300_000,
-    });
+    lab.coordinator(['upgrade', '--yes', '--snapshot', join(runDir, `before-${Date.now()}.db`)]);
 
   async function status(): Promise<{ members: readonly { version: string }[]; agents: readonly Agent[] }> {
     const { stdout } = await lab.coordinator(['status', '-o', 'json']);
@@ -49,20 +45,14 @@ function defineTests(lab: Lab): void {
   }
 
   function waitForBinarySwitch(hosts: readonly Host[]): Promise<Host> {
-    return until('a host switches binaries', 120_000, async () => {
+    return until('a host switches binaries', 300_000, async () => {
       const host = hosts.find((each) => existsSync(each.path(current)));
       return host === undefined ? { notYet: 'none has' } : { value: host };
     });
   }
 
   test('before the upgrade, bootstrap starts three members on etcd 3.4, and none has a pending restart', async () => {
-    await Promise.all(lab.hosts.map((host) => host.must('systemctl', 'enable', '--now', 'etcd-agent')));
-    await initialise(lab, fastHealing);
-    for (const host of lab.hosts) {
-      await waitForAgentPort(host);
-      await enrol(lab, host);
-    }
-    expect(await lab.coordinator(['bootstrap', '--yes'])).toMatchObject({ code: 0 });
+    await createCluster(lab, { ...fastHealing, continuous: 'false' });
     application = new Application(lab);
     const { members, agents } = await status();
     expect(members.map(({ version }) => version)).toEqual(['3.4.23', '3.4.23', '3.4.23']);
@@ -96,11 +86,11 @@ function defineTests(lab: Lab): void {
     const topology = join(runDir, 'cluster.yaml');
     const text = readFileSync(topology, 'utf8');
     writeFileSync(topology, text.replace(`address: ${host.address}`, `address: ${newAddress}`));
-    const apply = () => lab.coordinator(['apply', '-f', topology, '--yes'], { timeoutMs: 300_000 });
+    const apply = () => lab.coordinator(['apply', '-f', topology, '--yes']);
     const planned = await lab.coordinator(['apply', '-f', topology, '--dry-run']);
     expect(planned.stderr).toContain(`${subnet.application} is connected to ${host.name}`);
     const running = apply();
-    await until('etcd.conf has the new address', 60_000, async () =>
+    await until('etcd.conf has the new address', 300_000, async () =>
       readFileSync(host.path('/etc/etcd/etcd.conf'), 'utf8').includes(newAddress)
         ? { value: true }
         : { notYet: 'it has the old address' },
@@ -121,8 +111,8 @@ function defineTests(lab: Lab): void {
   });
 
   test('restart --reboot reboots every host, and the cluster is healthy with no lost writes', async () => {
-    const running = lab.coordinator(['restart', '--reboot', '--yes'], { timeoutMs: 300_000 });
-    await Promise.all(lab.hosts.map((host) => host.completeReboot()));
+    const running = lab.coordinator(['restart', '--reboot', '--yes']);
+    await lab.onAll((host) => host.completeReboot());
     const { code, stderr } = await running;
     expect(code, stderr).toBe(0);
     await waitForHealthyCluster(lab);

@@ -28,15 +28,16 @@ test('an impossible minFreeBytes pauses the archive and degrades the cluster, an
   const isPaused = async () => (await put('/during')) > 0 && (await archive()).nodes[0].problem !== null;
   await waitFor('the archive to pause', isPaused, waitMs, 3_000);
   const revision = await put('/paused');
-  await waitFor('the lag to exceed a minute', async () => (await lagSeconds()) > 60, waitMs, 2_000);
-  const status = await cluster.coordinator(['status']);
+  await waitFor('the lag to exceed its limit', async () => (await lagSeconds()) > 10, waitMs, 1_000);
+  const env = { ETCD_AGENT_TEST_TIMERS: 'archiveLagMsMax=10000' };
+  const status = await cluster.coordinator(['status'], { env });
   expectExit(status, 3, `free disk space on ${node.name}`, 'lower snapshots.minFreeBytes');
   expect(status.stdout).toContain('; the log archive is degraded\n');
   expect(status.stdout).toMatch(new RegExp(`${node.name}: \\w+ behind: .* minFreeBytes need`));
   expect(segmentsOf(node)).toEqual(expect.arrayContaining(segments));
 
   await applyMinFreeBytes('0');
-  await waitFor('the archive to catch up', async () => (await lagSeconds()) < 30, waitMs, 1_000);
+  await waitFor('the archive to catch up', async () => (await lagSeconds()) < 10, waitMs, 1_000);
   expect(await waitForWindows(cluster, revision)).toMatchObject([{ from: before!.from }]);
   expect(await archive()).toMatchObject({ degraded: false, nodes: [{ problem: null }] });
   await cluster.must(['status']);

@@ -18,14 +18,16 @@ import {
   waitFor,
 } from '../support/index.js';
 
-describe('a foreign data directory', () => {
-  let cluster: TestCluster;
+let cluster: TestCluster;
 
+describe('a foreign data directory', () => {
   beforeAll(async () => {
-    cluster = await testCluster({ nodes: 2 });
+    cluster = await testCluster({ nodes: 3 });
+    // Watch mode isolates bootstrap and the rule against empty starts. Otherwise the agents would remove and re-add a
+    // lost member.
+    cluster.writeTopology(topologyOf(cluster));
     await cluster.prepare();
   });
-  afterAll(() => cluster.close());
 
   test('with unrelated files fails the bootstrap with exit code 6 and is not modified', async () => {
     const [node] = cluster.nodes;
@@ -36,7 +38,7 @@ describe('a foreign data directory', () => {
     expectExit(outcome, 6, node!.name, 'photos', 'next:');
     expect(fingerprint(node!.dataDir)).toEqual(before);
     expect(cluster.record(), 'the bootstrap has not started').toBeUndefined();
-    expect(cluster.etcdPids()).toEqual({ etcd0: undefined, etcd1: undefined });
+    expect(cluster.etcdPids()).toEqual({ etcd0: undefined, etcd1: undefined, etcd2: undefined });
     rmSync(node!.dataDir, { recursive: true });
   });
 
@@ -61,9 +63,40 @@ describe('a foreign data directory', () => {
   });
 });
 
-describe('an unfinished bootstrap', () => {
-  let cluster: TestCluster;
+describe('the cluster after that bootstrap', () => {
+  afterAll(() => cluster.close());
 
+  test('refuses a bootstrap with a changed peer port, and changes nothing', async () => {
+    const file = join(cluster.stateDir, 'cluster.yaml');
+    const { peer } = cluster.nodes[2]!.ports;
+    const before = { pids: cluster.etcdPids(), record: cluster.record() };
+    writeFileSync(file, topologyOf(cluster).replace(`peerPort: ${peer}`, `peerPort: ${peer + 1}`));
+    expectExit(await cluster.bootstrap(), 6, 'revert your changes');
+    expect({ pids: cluster.etcdPids(), record: cluster.record() }).toEqual(before);
+    writeFileSync(file, topologyOf(cluster));
+  });
+
+  test('never starts a member that lost its data directory if the agents are set only to watch, not to repair', async () => {
+    const [, node] = cluster.nodes;
+    await node!.terminateAgent();
+    await killAndWait(node!.etcdPid()!);
+    rmSync(node!.dataDir, { recursive: true });
+    await node!.startAgent();
+    await waitFor('the agent to report watch mode', () => node!.agentLog().includes('mode is watch'));
+    expectExit(await cluster.bootstrap(), 6, node!.name, 'acknowledged writes', 'next:');
+    // An empty directory, such as an unmounted mount point, is treated the same way.
+    mkdirSync(node!.dataDir);
+    await node!.terminateAgent();
+    await node!.startAgent();
+    expectExit(await cluster.bootstrap(), 6, node!.name, 'acknowledged writes');
+    expectExit(await cluster.bootstrap('--reset'), 6, 'already completed');
+    expect(readdirSync(node!.dataDir)).toEqual([]);
+    expect(node!.etcdPids()).toEqual([]);
+    expect((await cluster.coordinator(['status'])).code, 'the other two members are serving').toBe(3);
+  });
+});
+
+describe('an unfinished bootstrap', () => {
   beforeAll(async () => {
     cluster = await testCluster({ nodes: 2 });
     await cluster.prepare();
@@ -108,49 +141,6 @@ describe('an unfinished bootstrap', () => {
     const before = { pids: cluster.etcdPids(), record: cluster.record() };
     expectExit(await cluster.bootstrap('--reset'), 6, 'already completed', 'live cluster');
     expect({ pids: cluster.etcdPids(), record: cluster.record() }).toEqual(before);
-  });
-});
-
-describe('a bootstrapped cluster', () => {
-  let cluster: TestCluster;
-
-  beforeAll(async () => {
-    cluster = await testCluster({ nodes: 3 });
-    // Watch mode isolates bootstrap and the rule against empty starts. Otherwise the agents would remove and re-add a
-    // lost member.
-    cluster.writeTopology(topologyOf(cluster));
-    await cluster.prepare();
-    await expectBootstrapped(cluster, await cluster.bootstrap());
-  });
-  afterAll(() => cluster.close());
-
-  test('refuses a bootstrap with a changed peer port, and changes nothing', async () => {
-    const file = join(cluster.stateDir, 'cluster.yaml');
-    const { peer } = cluster.nodes[2]!.ports;
-    const before = { pids: cluster.etcdPids(), record: cluster.record() };
-    writeFileSync(file, topologyOf(cluster).replace(`peerPort: ${peer}`, `peerPort: ${peer + 1}`));
-    expectExit(await cluster.bootstrap(), 6, 'revert your changes');
-    expect({ pids: cluster.etcdPids(), record: cluster.record() }).toEqual(before);
-    writeFileSync(file, topologyOf(cluster));
-  });
-
-  test('never starts a member that lost its data directory if the agents are set only to watch, not to repair', async () => {
-    const [, node] = cluster.nodes;
-    await node!.terminateAgent();
-    await killAndWait(node!.etcdPid()!);
-    rmSync(node!.dataDir, { recursive: true });
-    await node!.startAgent();
-    await waitFor('the agent to report watch mode', () => node!.agentLog().includes('mode is watch'));
-    expectExit(await cluster.bootstrap(), 6, node!.name, 'acknowledged writes', 'next:');
-    // An empty directory, such as an unmounted mount point, is treated the same way.
-    mkdirSync(node!.dataDir);
-    await node!.terminateAgent();
-    await node!.startAgent();
-    expectExit(await cluster.bootstrap(), 6, node!.name, 'acknowledged writes');
-    expectExit(await cluster.bootstrap('--reset'), 6, 'already completed');
-    expect(readdirSync(node!.dataDir)).toEqual([]);
-    expect(node!.etcdPids()).toEqual([]);
-    expect((await cluster.coordinator(['status'])).code, 'the other two members are serving').toBe(3);
   });
 });
 

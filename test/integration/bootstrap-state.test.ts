@@ -27,7 +27,8 @@ beforeAll(async () => {
 
 test('a dry run prints the plan and changes nothing on any host', async () => {
   const dirs = [cluster.stateDir, ...cluster.nodes.map(({ dir }) => dir)];
-  const fingerprints = () => dirs.map((dir) => fingerprint(dir, /agent\.log$/));
+  // An idle agent keeps rewriting its activity file in the runtime directory.
+  const fingerprints = () => dirs.map((dir) => fingerprint(dir, /agent\.log$|(^|\/)run(\/|$)/));
   // An agent writes its startup event shortly after it starts listening.
   for (const node of cluster.nodes)
     await waitFor(`the first event of ${node.name}`, () =>
@@ -112,6 +113,8 @@ test('a state directory with an outdated configuration version is refused, but s
     `generation ${generation + 4}, but this state directory is at generation ${generation}`,
     'refresh',
   );
+  await cluster.must(['state', 'refresh'], { stateDir: stale });
+  expect(cluster.record(stale)!.generation).toBe(generation + 4);
 
   const imported = await cluster.coordinator(['state', 'import', old, '--passphrase-file', passphraseFile], {
     stateDir: learnt,

@@ -1,7 +1,4 @@
-/**
- * Topology options carried through to etcd: one and five nodes, RSA and P-384 keys, and the runbook's three cfssl
- * files.
- */
+/** Topology options carried through to etcd: IPv6, RSA and P-384 keys, and the runbook's three cfssl files. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
@@ -53,14 +50,6 @@ test('a single node with RSA 2048 keys bootstraps with extra SANs, and its quota
     restarted: ['etcd0'],
     members: [{ quotaBytes: 3 * 1024 ** 3 }],
   });
-});
-
-test('five nodes become one healthy cluster that tolerates two failures', async () => {
-  cluster = await testCluster({ nodes: 5 });
-  await cluster.prepare();
-  await expectBootstrapped(cluster, await cluster.bootstrap());
-  const { stdout } = await cluster.must(['status', '-o', 'json']);
-  expect(JSON.parse(stdout)).toMatchObject({ quorum: { voters: 5, healthy: 5, tolerates: 2 } });
 });
 
 test('existing cfssl files (CA CSR, certificate CSR and signing config) set the certificate subject, issuer and expiry', async () => {

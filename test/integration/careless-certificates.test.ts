@@ -1,27 +1,71 @@
-/** Fixed seeds of the certificate modes of the careless operator test. */
-import { afterAll, expect, test } from 'vitest';
-import { rotatingEtcd } from '../support/index.js';
-import { HierarchyRunner } from '../worlds/careless/certificates/run-hierarchies.js';
+/** Long sequences of certificate commands, checked with etcdctl and curl. Each rotation runs one of them. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { expectExit, rotatingEtcd } from '../support/index.js';
+import { rotating } from '../support/rotation.js';
+import { rotateCa, setUpOperator } from '../worlds/careless/certificates/fixture.js';
 import { runSeed, versionOfSeed } from '../worlds/careless/run-seed.js';
 
-const runner = new HierarchyRunner();
-afterAll(() => runner.close());
+const sequence = rotating(['overlap', 'random', 'stolen']);
 
-// Three ordinary hierarchies, a serverAuth-only root and a SHA-1 signature.
-test.each([3, 12, 15, 34, 85])(
-  'a randomly generated CA hierarchy (seed %i) either works for all clients or is refused',
-  async (seed) => {
-    const { failure } = await runner.run(seed, rotatingEtcd(versionOfSeed(2)));
+if (sequence === 'random')
+  test('random certificate commands lock no client out', { timeout: 900_000 }, async () => {
+    const { failure } = await runSeed({
+      mode: 'certificates',
+      seed: 1,
+      commands: 4,
+      version: rotatingEtcd(versionOfSeed(1)),
+    });
     if (failure !== undefined) expect.fail(failure);
-  },
-);
-
-test('random certificate commands lock no client out', { timeout: 900_000 }, async () => {
-  const { failure } = await runSeed({
-    mode: 'certificates',
-    seed: 1,
-    commands: 4,
-    version: rotatingEtcd(versionOfSeed(1)),
   });
-  if (failure !== undefined) expect.fail(failure);
-});
+
+if (sequence === 'stolen')
+  test('rotate-ca --stolen locks out all previous certificates, with a new CA under the same root or to and from an external signer', async () => {
+    const { operator, company } = await setUpOperator();
+    const { clients } = operator;
+    const first = await company(2);
+    await operator.mustBootstrap(1, { etcdCa: first.setting });
+    for (const next of [await company(1, undefined, 0, first.root), await company(2, 'signer'), undefined]) {
+      await operator.must(operator.nameCas({ etcdCa: next?.setting }));
+      await clients.copyOperator();
+      clients.denied.push(...clients.valid.splice(0));
+      await operator.must(rotateCa('--stolen'));
+      await operator.issue('app');
+      await clients.expectDenied();
+    }
+    await operator.expectHealthy();
+  });
+
+if (sequence === 'overlap')
+  test('a CA rotation can be aborted after nodes have joined during its overlap', async () => {
+    const { site, cluster, operator, company } = await setUpOperator();
+    await operator.mustBootstrap(1);
+    const key = () => readFileSync(join(cluster.stateDir, 'ca', 'etcd-root-ca-key.pem'), 'utf8');
+    const previousKey = key();
+    await operator.must(operator.nameCas({ etcdCa: (await company(2)).setting }));
+    // A node that joins during the overlap has never had certificates from the previous CAs.
+    await operator.must(rotateCa());
+    await operator.issue('updated');
+    const unlisted = await operator.clients.copyOperator();
+    const topology = site.inForce();
+    expectExit(
+      await site.run([
+        ...site.write({ ...topology, nodes: [...topology.nodes, ...site.takeSpares(2)] }),
+        '--yes',
+      ]),
+      0,
+    );
+    await cluster.installTokens(['etcd1', 'etcd2']);
+    await cluster.startAgents(cluster.nodes.slice(1, 3));
+    expectExit(await cluster.bootstrap(), 0);
+    await operator.inspector.settle();
+    await operator.must(rotateCa('--abort'));
+    await operator.must(['restart', '--pending', '--yes']);
+    expect(key()).toBe(previousKey);
+    operator.clients.release(operator.clients.valid.slice(1));
+    await operator.must(['certs', 'revoke', 'updated', '--yes']);
+    operator.clients.denied.push(unlisted);
+    await operator.clients.expectDenied();
+    await operator.expectHealthy();
+  });

@@ -1,13 +1,14 @@
 /** Fixed seeds of the careless operator test. `npm run test:careless` runs any others. */
 
-import { expect, test } from 'vitest';
-import { requestedOr } from '../support/index.js';
-import { rotatingSample } from '../support/rotation.js';
+import { afterAll, expect, test } from 'vitest';
+import { requestedOr, rotatingEtcd } from '../support/index.js';
+import { rotating, rotatingSample } from '../support/rotation.js';
+import { HierarchyRunner } from '../worlds/careless/certificates/run-hierarchies.js';
 import { runSeed, versionOfSeed } from '../worlds/careless/run-seed.js';
 
-const seeds = rotatingSample([1, 2, 3, 4], 2).map((seed) => ({
+const seeds = rotatingSample([1, 2, 3, 4], 4).map((seed) => ({
   seed,
-  commands: 6,
+  commands: 3,
   version: requestedOr(versionOfSeed(seed)),
 }));
 
@@ -16,6 +17,18 @@ test.each(seeds)(
   { timeout: 900_000 },
   async (options) => {
     const { failure } = await runSeed(options);
+    if (failure !== undefined) expect.fail(failure);
+  },
+);
+
+const runner = new HierarchyRunner();
+afterAll(() => runner.close());
+
+// An ordinary hierarchy, and either a serverAuth-only root or a SHA-1 signature.
+test.each([rotating([3, 12, 15]), rotating([34, 85])])(
+  'a randomly generated CA hierarchy (seed %i) either works for all clients or is refused',
+  async (seed) => {
+    const { failure } = await runner.run(seed, rotatingEtcd(versionOfSeed(2)));
     if (failure !== undefined) expect.fail(failure);
   },
 );

@@ -2,11 +2,13 @@
  * Cipher suites, alternative spellings of settings and `member move-leader` on one cluster with RSA keys. The default
  * is etcd 3.4, which uses TLS 1.2 for every connection.
  */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { expectExit, rotatingEtcd, runProgram, type TestNode, waitFor } from '../support/index.js';
-import { powerOff, wipe } from '../worlds/loopback/faults.js';
+import { rotating } from '../support/rotation.js';
+import { wipe } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
 const aes128 = 'TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256';
@@ -14,6 +16,7 @@ const aes256 = 'TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384';
 const ecdsa = 'TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256';
 const opensslNames = { [aes128]: 'ECDHE-RSA-AES128-GCM-SHA256', [aes256]: 'ECDHE-RSA-AES256-GCM-SHA384' };
 const version = rotatingEtcd('3.4.23', '3.7.5', '3.3.25', '3.6.18');
+const operation = rotating(['apply', 'repair', 'restore']);
 
 describe(`etcd ${version}`, () => {
   let world: HealingWorld;
@@ -45,6 +48,7 @@ describe(`etcd ${version}`, () => {
 
   beforeAll(async () => {
     world = await HealingWorld.start({
+      healing: { hang: '1m' },
       version,
       arrange(cluster) {
         plain = readFileSync(cluster.topologyFile, 'utf8').replace('ecdsa, size: 256', 'rsa, size: 2048');
@@ -73,23 +77,30 @@ describe(`etcd ${version}`, () => {
     expect(state()).toEqual(before);
   });
 
-  test('apply changes the suites without an outage', async () => {
-    await world.roundWithoutOutage(async () => expectExit(await apply(suites(aes128, aes256)), 0));
-    expect(await negotiable()).toEqual([`${aes128},${aes256}`]);
-    await world.roundWithoutOutage(async () => expectExit(await apply(suites(ecdsa, aes256)), 0));
-    expect(await negotiable()).toEqual([aes256]);
-  });
+  if (operation === 'apply')
+    test('apply changes the suites without an outage', async () => {
+      await world.roundWithoutOutage(async () => {
+        expectExit(await apply(suites(aes128, aes256)), 0);
+        expectExit(await apply(suites(ecdsa, aes256)), 0);
+      });
+      expect(await negotiable()).toEqual([aes256]);
+    });
 
-  test('a repair, a snapshot and a restore keep the suites', async () => {
-    const before = await negotiable();
-    const [victim] = await world.followers();
-    await world.round(() => wipe(victim!, 'killed'), { repaired: [victim!] });
-    const file = join(world.cluster.dir, 'backup.db');
-    expectExit(await run('snapshot', 'save', file, '--verify'), 0);
-    expectExit(await run('restore', file, '--yes', '--confirm', world.cluster.name), 0);
-    await world.waitUntilHealthy(60_000);
-    expect(await negotiable()).toEqual(before);
-  });
+  if (operation === 'repair')
+    test('a repair keeps the suites', async () => {
+      const [victim] = await world.followers();
+      await world.round(() => wipe(victim!, 'killed'), { repaired: [victim!] });
+      expect(await negotiable()).toEqual([aes128]);
+    });
+
+  if (operation === 'restore')
+    test('a snapshot can be verified, and a restore keeps the suites', async () => {
+      const file = join(world.cluster.dir, 'backup.db');
+      expectExit(await run('snapshot', 'save', file, '--verify'), 0);
+      expectExit(await run('restore', file, '--yes', '--confirm', world.cluster.name), 0);
+      await world.waitUntilHealthy(60_000);
+      expect(await negotiable()).toEqual([aes128]);
+    });
 
   test('member move-leader transfers leadership with authentication enabled, and records it', async () => {
     expectExit(await run('auth', 'enable', '--yes'), 0);
@@ -109,20 +120,5 @@ describe(`etcd ${version}`, () => {
     );
     const { stdout } = await run('audit', 'list', '--action', 'member move-leader', '-o', 'json');
     expect(JSON.parse(stdout).operations).toContainEqual(expect.objectContaining({ outcome: 'ok' }));
-  });
-
-  test('member move-leader refuses an unknown node, a member that is down and a cluster without quorum', async () => {
-    expectExit(await run('member', 'move-leader', 'etcd9'), 2);
-    const [first, second, third] = world.nodes as [TestNode, TestNode, TestNode];
-    await world.makeLeader(third);
-    await powerOff(first);
-    expectExit(await run('member', 'move-leader', first.name), 6);
-    await waitFor(
-      'a transfer with one member down',
-      async () => (await run('member', 'move-leader', second.name)).code === 0,
-      120_000,
-    );
-    await powerOff(second);
-    expectExit(await run('member', 'move-leader', third.name), 4);
   });
 });

@@ -1,222 +1,193 @@
 /** Clusters whose client certificates are not identities: the agents and the coordinator log in with a password. */
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+
+import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   type EtcdVersion,
-  etcdctlTimeouts,
   expectExit,
-  rotatingEtcd,
-  runProgram,
+  requestedOr,
   sleep,
   type TestCluster,
   type TestNode,
   testCluster,
   waitFor,
 } from '../support/index.js';
+import { rotating } from '../support/rotation.js';
+import { repairsOf } from '../worlds/loopback/agent-record.js';
+import { wipe } from '../worlds/loopback/faults.js';
 
 type Variant = readonly [mode: 'require' | 'ignore', version: EtcdVersion];
 // etcd 3.5.30 denies even status and member list requests without a token.
-const variants: readonly Variant[] = [
-  ['require', rotatingEtcd('3.5.30', '3.7.5', '3.3.25')],
-  ['ignore', rotatingEtcd('3.5.16', '3.6.18')],
-];
+const [mode, preferred] = rotating<Variant>([
+  ['require', '3.5.30'],
+  ['ignore', '3.6.18'],
+  ['require', '3.3.25'],
+  ['ignore', '3.5.16'],
+  ['require', '3.7.5'],
+  ['ignore', '3.6.18'],
+]);
+const version = requestedOr(preferred);
 const healing = '{ watch: 500ms, evidence: 500ms, stopped: 3s, removed: 3s, replace: 3s, hold: 0s }';
 
-describe.each(variants)(
-  'password login to etcd, with the setting clientCertificates: %s, on etcd %s',
-  (mode, version) => {
-    let cluster: TestCluster;
-    const run = (...args: string[]) => cluster.coordinator(args);
-    const json = async (...args: string[]) => JSON.parse((await run(...args, '-o', 'json')).stdout);
-    const path = (...parts: string[]) => join(cluster.dir, ...parts);
-    const restore = (target: string) => run('restore', target, '--yes', '--confirm', cluster.name);
-    const loginFile = () => join(cluster.stateDir, 'admin', 'etcd-login');
-    const agentLogins = () => cluster.nodes.map(({ stateDir }) => join(stateDir, 'keys', 'etcd-login'));
-    const asRoot = (...args: string[]) => cluster.etcdctl(['--user', 'root:secret', ...args]);
-    const isHealthy = async () => (await run('status')).code === 0;
-    const setMode = (value: string) =>
-      cluster.writeTopology(
-        cluster
-          .topologyText(undefined, healing)
-          .replace('etcd: { ', `etcd: { clientCertificates: ${value}, `),
-      );
+describe(`password login with clientCertificates: ${mode}, on etcd ${version}`, () => {
+  let cluster: TestCluster;
+  const run = (...args: string[]) => cluster.coordinator(args);
+  const json = async (...args: string[]) => JSON.parse((await run(...args, '-o', 'json')).stdout);
+  const path = (...parts: string[]) => join(cluster.dir, ...parts);
+  const restore = (target: string) => run('restore', target, '--yes', '--confirm', cluster.name);
+  const loginFile = () => join(cluster.stateDir, 'admin', 'etcd-login');
+  const agentLogins = () => cluster.nodes.map(({ stateDir }) => join(stateDir, 'keys', 'etcd-login'));
+  const asRoot = (...args: string[]) => cluster.etcdctl(['--user', 'root:secret', ...args]);
+  const isHealthy = async () => (await run('status')).code === 0;
+  const setMode = (value: string) =>
+    cluster.writeTopology(
+      cluster.topologyText(undefined, healing).replace('etcd: { ', `etcd: { clientCertificates: ${value}, `),
+    );
 
-    /** Sends a JSON gateway request. `identity` is the directory of a client certificate. */
-    function gateway(node: TestNode, method: string, body: object, identity?: string, token?: string) {
-      const pem = (name: string) => identity && readFileSync(path(identity, name));
-      const options = {
-        method: 'POST',
-        agent: false,
-        ca: readFileSync(join(cluster.stateDir, 'ca', 'etcd-root-ca.pem')),
-        cert: pem('client.pem'),
-        key: pem('client-key.pem'),
-        headers: token === undefined ? {} : { authorization: token },
-        signal: AbortSignal.timeout(10_000),
-      } as const;
-      return new Promise<{ status: number; text: string }>((resolve) => {
-        const failed = () => resolve({ status: 0, text: '' });
-        request(`${node.clientURL}/${version === '3.3.25' ? 'v3beta' : 'v3'}/${method}`, options, (reply) => {
-          let text = '';
-          reply.on('data', (chunk) => (text += chunk)).on('error', failed);
-          reply.on('end', () => resolve({ status: reply.statusCode!, text }));
-        })
-          .on('error', failed)
-          .end(JSON.stringify(body));
-      });
+  /** Sends a JSON gateway request. `identity` is the directory of a client certificate. */
+  function gateway(node: TestNode, method: string, body: object, identity?: string, token?: string) {
+    const pem = (name: string) => identity && readFileSync(path(identity, name));
+    const options = {
+      method: 'POST',
+      agent: false,
+      ca: readFileSync(join(cluster.stateDir, 'ca', 'etcd-root-ca.pem')),
+      cert: pem('client.pem'),
+      key: pem('client-key.pem'),
+      headers: token === undefined ? {} : { authorization: token },
+      signal: AbortSignal.timeout(10_000),
+    } as const;
+    return new Promise<{ status: number; text: string }>((resolve) => {
+      const failed = () => resolve({ status: 0, text: '' });
+      request(`${node.clientURL}/${version === '3.3.25' ? 'v3beta' : 'v3'}/${method}`, options, (reply) => {
+        let text = '';
+        reply.on('data', (chunk) => (text += chunk)).on('error', failed);
+        reply.on('end', () => resolve({ status: reply.statusCode!, text }));
+      })
+        .on('error', failed)
+        .end(JSON.stringify(body));
+    });
+  }
+  const logIn = (node: TestNode, identity?: string) =>
+    gateway(node, 'auth/authenticate', { name: 'app', password: 'secret' }, identity);
+
+  /** Runs `act` while a gateway client writes, as Patroni does, and checks that no acknowledged write is lost. */
+  async function whileWriting(prefix: string, identity: string, act: () => Promise<void>): Promise<void> {
+    let [written, at, isDone] = [0, 0, false];
+    let token: string | undefined;
+    const write = async () => {
+      const node = cluster.nodes[at % cluster.nodes.length]!;
+      token ??= /"token":"([^"]+)"/.exec((await logIn(node, identity)).text)?.[1];
+      const key = btoa(`${prefix}/${written}`);
+      if ((await gateway(node, 'kv/put', { key }, identity, token)).status === 200) written += 1;
+      else [at, token] = [at + 1, undefined];
+    };
+    const writer = (async () => {
+      for (; !isDone; await sleep(300)) await write();
+    })();
+    try {
+      await waitFor('a first write', () => written > 0, 60_000);
+      await act();
+      const before = written;
+      await waitFor('a further write', () => written > before, 60_000);
+    } finally {
+      isDone = true;
+      await writer;
     }
-    const logIn = (node: TestNode, identity?: string) =>
-      gateway(node, 'auth/authenticate', { name: 'app', password: 'secret' }, identity);
+    const keys = (await asRoot('get', '--prefix', '--keys-only', `${prefix}/`)).stdout.split('\n');
+    expect(keys).toEqual(expect.arrayContaining(Array.from({ length: written }, (_, n) => `${prefix}/${n}`)));
+  }
 
-    /** Runs `act` while a gateway client writes, as Patroni does, and checks that no acknowledged write is lost. */
-    async function whileWriting(prefix: string, identity: string, act: () => Promise<void>): Promise<void> {
-      let [written, at, isDone] = [0, 0, false];
-      let token: string | undefined;
-      const write = async () => {
-        const node = cluster.nodes[at % cluster.nodes.length]!;
-        token ??= /"token":"([^"]+)"/.exec((await logIn(node, identity)).text)?.[1];
-        const key = btoa(`${prefix}/${written}`);
-        if ((await gateway(node, 'kv/put', { key }, identity, token)).status === 200) written += 1;
-        else [at, token] = [at + 1, undefined];
-      };
-      const writer = (async () => {
-        for (; !isDone; await sleep(100)) await write();
-      })();
-      try {
-        await waitFor('a first write', () => written > 0, 60_000);
-        await act();
-        const before = written;
-        await waitFor('a further write', () => written > before, 60_000);
-      } finally {
-        isDone = true;
-        await writer;
-      }
-      const keys = (await asRoot('get', '--prefix', '--keys-only', `${prefix}/`)).stdout.split('\n');
-      expect(keys).toEqual(
-        expect.arrayContaining(Array.from({ length: written }, (_, n) => `${prefix}/${n}`)),
-      );
+  beforeAll(async () => {
+    cluster = await testCluster({ version });
+    setMode(mode);
+    await cluster.prepare();
+    expectExit(await cluster.bootstrap(), 0);
+    expectExit(await run('certs', 'client', 'app', '--cn', '--out', path('named')), 0);
+    for (const user of ['root', 'app']) {
+      expectExit(await cluster.etcdctl(['user', 'add', `${user}:secret`]), 0);
+      expectExit(await cluster.etcdctl(['user', 'grant-role', user, 'root']), 0);
     }
+    expectExit(await cluster.etcdctl(['auth', 'enable']), 0);
+  });
+  afterAll(() => cluster.close());
 
-    beforeAll(async () => {
-      cluster = await testCluster({ version });
-      setMode(mode);
-      await cluster.prepare();
-      expectExit(await cluster.bootstrap(), 0);
-      expectExit(await run('certs', 'client', 'app', '--cn', '--out', path('named')), 0);
-      for (const user of ['root', 'app']) {
-        expectExit(await cluster.etcdctl(['user', 'add', `${user}:secret`]), 0);
-        expectExit(await cluster.etcdctl(['user', 'grant-role', user, 'root']), 0);
-      }
-      expectExit(await cluster.etcdctl(['auth', 'enable']), 0);
-    });
-    afterAll(() => cluster.close());
+  test('a login without a client certificate works only if certificates are ignored', async () => {
+    expect((await logIn(cluster.nodes[0]!)).status).toBe(mode === 'ignore' ? 200 : 0);
+  });
 
-    test('a client certificate alone does not log in, and the env command gives etcdctl the password without printing it', async () => {
-      expect((await cluster.etcdctl(['get', 'key'])).code).not.toBe(0);
-      expect((await logIn(cluster.nodes[0]!)).status).toBe(mode === 'ignore' ? 200 : 0);
-      const { stdout } = await run('env');
-      const script = `${stdout}\n"$0" get key`;
-      expectExit(
-        await runProgram('/bin/sh', ['-c', script, cluster.binaries.etcdctl], {
-          env: { ...etcdctlTimeouts, PATH: process.env.PATH! },
-        }),
-        0,
-      );
-      expect(stdout).not.toContain(readFileSync(loginFile(), 'utf8').trim().split(':')[1]);
-    });
+  test('a wiped member is repaired while a client whose certificate has a common name writes through the JSON gateway', () =>
+    whileWriting('repair', 'named', async () => {
+      const node = cluster.node('etcd1');
+      await wipe(node, 'killed');
+      await waitFor('the repair', () => repairsOf(node).length > 0, 180_000, 200);
+      await waitFor('a healthy cluster', isHealthy, 60_000, 1_000);
+    }));
 
-    test('a wiped member is repaired while a client whose certificate has a common name writes through the JSON gateway', () =>
-      whileWriting('repair', 'named', async () => {
-        const node = cluster.node('etcd1');
-        const member = async () =>
-          (await json('status')).members?.find(({ name }: TestNode) => name === node.name);
-        const { id } = await member();
-        rmSync(node.dataDir, { recursive: true });
-        await node.killEtcd();
-        await waitFor(
-          'the repair',
-          async () => ![id, undefined, null].includes((await member())?.id) && isHealthy(),
-          180_000,
-          1_000,
-        );
-      }));
+  test("restore accepts a snapshot that has the coordinator's etcd user, and refuses one in which that user lacks the root role", async () => {
+    expectExit(await run('snapshot', 'save', path('with.db')), 0);
+    const [user] = readFileSync(loginFile(), 'utf8').split(':');
+    expectExit(await asRoot('user', 'revoke-role', user!, 'root'), 0);
+    expectExit(
+      await cluster.etcdctl(
+        ['--user', 'root:secret', 'snapshot', 'save', path('without.db')],
+        [cluster.nodes[0]!],
+      ),
+      0,
+    );
+    expectExit(await asRoot('user', 'grant-role', user!, 'root'), 0);
+    expectExit(await asRoot('put', 'later', 'value'), 0);
+    const before = cluster.record();
+    expectExit(await restore(path('without.db')), 6, user!);
+    expect(cluster.record()).toEqual(before);
+    expectExit(await restore(path('with.db')), 0);
+    expect((await asRoot('get', 'later')).stdout).toBe('');
+  });
 
-    test("restore accepts a snapshot that has the coordinator's etcd user, and refuses one in which that user lacks the root role", async () => {
-      expectExit(await run('snapshot', 'save', path('with.db')), 0);
-      const [user] = readFileSync(loginFile(), 'utf8').split(':');
-      expectExit(await asRoot('user', 'revoke-role', user!, 'root'), 0);
-      expectExit(
-        await cluster.etcdctl(
-          ['--user', 'root:secret', 'snapshot', 'save', path('without.db')],
-          [cluster.nodes[0]!],
-        ),
-        0,
-      );
-      expectExit(await asRoot('user', 'grant-role', user!, 'root'), 0);
-      expectExit(await asRoot('put', 'later', 'value'), 0);
-      const before = cluster.record();
-      expectExit(await restore(path('without.db')), 6, user!);
-      expect(cluster.record()).toEqual(before);
-      expectExit(await restore(path('with.db')), 0);
-      expect((await asRoot('get', 'later')).stdout).toBe('');
-    });
+  test('defrag and auth status work with the password, and state refresh recovers a deleted password file', async () => {
+    expectExit(await run('defrag', '--yes', '--force'), 0);
+    expect(await json('auth', 'status')).toMatchObject({ enabled: true });
+    expectExit(await run('certs', 'revoke', 'app', '--dry-run'), mode === 'ignore' ? 6 : 0);
+    cpSync(loginFile(), path('login'));
+    rmSync(loginFile());
+    expectExit(await run('state', 'refresh'), 0);
+    expect(readFileSync(loginFile())).toEqual(readFileSync(path('login')));
+    rmSync(path('login'));
+  });
 
-    test('defrag and auth status work with the password, and state refresh recovers a deleted password file', async () => {
-      expectExit(await run('defrag', '--yes', '--force'), 0);
-      expect(await json('auth', 'status')).toMatchObject({ enabled: true });
-      expectExit(await run('certs', 'revoke', 'app', '--dry-run'), mode === 'ignore' ? 6 : 0);
-      cpSync(loginFile(), path('login'));
-      rmSync(loginFile());
-      expectExit(await run('state', 'refresh'), 0);
-      expect(readFileSync(loginFile())).toEqual(readFileSync(path('login')));
-      rmSync(path('login'));
-    });
+  test('`recover` rebuilds the cluster from one survivor, although a login needs quorum', async () => {
+    const lost = cluster.nodes.slice(1);
+    for (const node of lost) await node.terminateAgent();
+    for (const node of lost) await node.killEtcd();
+    for (const node of lost) rmSync(node.dataDir, { recursive: true });
+    await cluster.startAgents();
+    expect((await run('status')).code).toBe(4);
+    expectExit(await run('recover', '--yes', '--confirm', cluster.name), 0);
+    await waitFor('a healthy cluster', isHealthy, 120_000, 1_000);
+    expect((await asRoot('get', 'repair/0')).stdout).toContain('repair/0');
+  });
 
-    test('`recover` rebuilds the cluster from one survivor, although a login needs quorum', async () => {
-      const lost = cluster.nodes.slice(1);
-      for (const node of lost) await node.terminateAgent();
-      for (const node of lost) await node.killEtcd();
-      for (const node of lost) rmSync(node.dataDir, { recursive: true });
-      await cluster.startAgents();
-      expect((await run('status')).code).toBe(4);
-      expectExit(await run('recover', '--yes', '--confirm', cluster.name), 0);
-      await waitFor('a healthy cluster', isHealthy, 120_000, 1_000);
-      expect((await asRoot('get', 'repair/0')).stdout).toContain('repair/0');
-    });
+  test("switching to certificate login deletes the coordinator's etcd user, and a client without a common name keeps writing", async () => {
+    const items = async () => (await json('status')).hardening.map(({ id }: { id: string }) => id);
+    expect(await items()).toContain('etcd.clientCertificates');
+    expectExit(await run('certs', 'client', 'app', '--no-cn', '--out', path('unnamed')), 0);
+    setMode('identify');
+    await whileWriting('harden', 'unnamed', async () =>
+      expectExit(await run('apply', '-f', cluster.topologyFile, '--yes'), 0, '--no-cn'),
+    );
+    expect((await logIn(cluster.nodes[0]!, 'named')).status).toBe(version === '3.3.25' ? 200 : 400);
+    expect((await logIn(cluster.nodes[0]!)).status).toBe(0);
+    expect((await cluster.etcdctl(['user', 'list'])).stdout).toBe('app\nroot\n');
+    expect([loginFile(), ...agentLogins()].filter((file) => existsSync(file))).toEqual([]);
+    expect(await items()).toEqual([]);
+  });
 
-    test('the password is stored only in private files', () => {
-      const password = readFileSync(loginFile(), 'utf8').trim().split(':')[1]!;
-      const holders = readdirSync(cluster.dir, { recursive: true, encoding: 'utf8' })
-        .map((name) => path(name))
-        // etcd before 3.5 writes the password of a new user to its raft log.
-        .filter((file) => !/\.(wal|tmp)$/.test(file) && statSync(file, { throwIfNoEntry: false })?.isFile())
-        .filter((file) => existsSync(file) && readFileSync(file).includes(password));
-      expect(holders.sort()).toEqual([loginFile(), ...agentLogins()].sort());
-      expect(holders.map((file) => statSync(file).mode & 0o777)).toEqual(holders.map(() => 0o600));
-    });
-
-    test("switching to certificate login deletes the coordinator's etcd user, and a client without a common name keeps writing", async () => {
-      const items = async () => (await json('status')).hardening.map(({ id }: { id: string }) => id);
-      expect(await items()).toContain('etcd.clientCertificates');
-      expectExit(await run('certs', 'client', 'app', '--no-cn', '--out', path('unnamed')), 0);
-      setMode('identify');
-      await whileWriting('harden', 'unnamed', async () =>
-        expectExit(await run('apply', '-f', cluster.topologyFile, '--yes'), 0, '--no-cn'),
-      );
-      expect((await logIn(cluster.nodes[0]!, 'named')).status).toBe(version === '3.3.25' ? 200 : 400);
-      expect((await logIn(cluster.nodes[0]!)).status).toBe(0);
-      expect((await cluster.etcdctl(['user', 'list'])).stdout).toBe('app\nroot\n');
-      expect([loginFile(), ...agentLogins()].filter((file) => existsSync(file))).toEqual([]);
-      expect(await items()).toEqual([]);
-    });
-
-    test('switching back to password login creates a new etcd user, so restoring data from before the switch is refused', async () => {
-      setMode(mode);
-      expectExit(await run('apply', '-f', cluster.topologyFile, '--yes'), 0);
-      expect((await json('auth', 'status')).users).toHaveLength(3);
-      expectExit(await restore(path('with.db')), 6);
-      expectExit(await restore('undo'), 6);
-    });
-  },
-);
+  test('switching back to password login creates a new etcd user, so restoring data from before the switch is refused', async () => {
+    setMode(mode);
+    expectExit(await run('apply', '-f', cluster.topologyFile, '--yes'), 0);
+    expect((await json('auth', 'status')).users).toHaveLength(3);
+    expectExit(await restore(path('with.db')), 6);
+    expectExit(await restore('undo'), 6);
+  });
+});

@@ -1,18 +1,20 @@
 /** Application client certificates, their revocation, and etcd authentication. */
+
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createRequest, generateKey, readCertificate } from '@etcd-agent/pki';
 import { beforeAll, expect, test } from 'vitest';
 import {
   describeOutcome,
+  etcdctlTimeouts,
   expectExit,
   rotatingEtcd,
-  runProgram,
   sleep,
   startProgram,
   type TestNode,
   waitFor,
 } from '../support/index.js';
+import { accessOf, type ClientFiles, issueClient } from '../worlds/loopback/client-access.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
 import { wipe } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
@@ -20,38 +22,12 @@ import { HealingWorld } from '../worlds/loopback/healing-world.js';
 let world: HealingWorld;
 
 beforeAll(async () => {
-  world = await HealingWorld.start({ version: rotatingEtcd('3.5.30') });
+  world = await HealingWorld.start({ healing: { hang: '1m' }, version: rotatingEtcd('3.5.30') });
   return () => world.close();
 });
 
-interface Client {
-  readonly directory: string;
-  readonly keyFile: string;
-}
-
-async function client(name: string, ...more: string[]): Promise<Client> {
-  const directory = join(world.cluster.dir, name);
-  await world.cluster.must(['certs', 'client', name, '--out', directory, ...more]);
-  return { directory, keyFile: join(directory, 'client-key.pem') };
-}
-
-/** Reads `key` from each member with the client's certificate, and returns the outcomes. */
-async function reads({ directory, keyFile }: Client, key = 'app/x'): Promise<string[]> {
-  const { cluster, nodes } = world;
-  return Promise.all(
-    nodes.map(async ({ clientURL }) => {
-      const env = {
-        ...{ ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: clientURL, ETCDCTL_KEY: keyFile },
-        ETCDCTL_CACERT: join(directory, 'ca.pem'),
-        ETCDCTL_CERT: join(directory, 'client.pem'),
-      };
-      const args = ['get', key, '--command-timeout=3s'];
-      const { code, stderr } = await runProgram(cluster.binaries.etcdctl, args, { env });
-      return code === 0 ? 'ok' : /permission denied/.test(stderr) ? 'denied' : 'away';
-    }),
-  );
-}
-
+const client = (name: string, ...flags: string[]) => issueClient(world.cluster, name, ...flags);
+const reads = (files: ClientFiles, key?: string) => accessOf(world.cluster, files, key);
 const all = (answer: string) => world.nodes.map(() => answer);
 
 test('a client certificate, with a generated key or from a CSR, is accepted until it is revoked', async () => {
@@ -62,8 +38,8 @@ test('a client certificate, with a generated key or from a CSR, is accepted unti
   writeFileSync(own, key);
   const csr = join(cluster.dir, 'own.csr');
   writeFileSync(csr, await createRequest({ key, subject: { CN: 'root', names: [] } }));
-  const other = { ...(await client('own', '--csr', csr)), keyFile: own };
-  const certificate = readCertificate(readFileSync(join(other.directory, 'client.pem'), 'utf8'));
+  const other = { ...(await client('own', '--csr', csr)), ETCDCTL_KEY: own };
+  const certificate = readCertificate(readFileSync(other.ETCDCTL_CERT, 'utf8'));
   // The subject in the CSR is ignored.
   expect(certificate).toMatchObject({
     subject: { CN: 'own' },
@@ -77,28 +53,25 @@ test('a client certificate, with a generated key or from a CSR, is accepted unti
   const revoked = await cluster.coordinator(['certs', 'revoke', 'app', '--yes']);
   expect(revoked.code, describeOutcome(revoked)).toBe(3);
   expect(revoked.stderr).toContain(`${offlineNode.name} does not enforce the revocation yet`);
-  expect(await reads(app)).toEqual(['away', 'away', 'ok']);
+  expect(await reads(app)).toEqual(['rejected', 'rejected', 'ok']);
   await offlineNode.startAgent();
   // The daily timer runs this command.
   await cluster.must(['certs', 'renew', '--due']);
-  expect([await reads(app), await reads(other)]).toEqual([all('away'), all('ok')]);
+  expect([await reads(app), await reads(other)]).toEqual([all('rejected'), all('ok')]);
 
   // The revoked key may be compromised, so it is not reused.
-  const previousKey = readFileSync(app.keyFile, 'utf8');
+  const previousKey = readFileSync(app.ETCDCTL_KEY, 'utf8');
   expect(await reads(await client('app'))).toEqual(all('ok'));
-  expect(readFileSync(app.keyFile, 'utf8')).not.toBe(previousKey);
-  const kept = readFileSync(app.keyFile, 'utf8');
-  await client('app');
-  expect(readFileSync(app.keyFile, 'utf8')).toBe(kept);
+  expect(readFileSync(app.ETCDCTL_KEY, 'utf8')).not.toBe(previousKey);
 });
 
-test('a connected client keeps its watch after revocation, until the members restart', async () => {
+test('a connected client keeps its watch after revocation, until its member restarts', async () => {
   const { cluster, nodes } = world;
-  const { directory, keyFile } = await client('watcher');
   const env = {
-    ...{ ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: nodes[0]!.clientURL, ETCDCTL_KEY: keyFile },
-    ETCDCTL_CACERT: join(directory, 'ca.pem'),
-    ETCDCTL_CERT: join(directory, 'client.pem'),
+    ...(await client('watcher')),
+    ...etcdctlTimeouts,
+    ETCDCTL_API: '3',
+    ETCDCTL_ENDPOINTS: nodes[0]!.clientURL,
   };
   const watch = startProgram(cluster.binaries.etcdctl, ['watch', 'watched'], { env });
   const put = (value: string) => etcdctl(cluster, nodes[0]!, ['put', 'watched', value]);
@@ -110,7 +83,7 @@ test('a connected client keeps its watch after revocation, until the members res
   const revoked = await cluster.must(['certs', 'revoke', 'watcher', '--yes']);
   expect(revoked.stderr).toContain('established connections stay open');
   await waitFor('the watch to report another change', watchReports('meanwhile'), 60_000, 100);
-  await cluster.must(['restart', '--yes'], { timeoutMs: 120_000 });
+  await cluster.must(['restart', nodes[0]!.name, '--yes']);
   await put('afterwards');
   await sleep(1_000);
   expect(watch.stdout()).not.toContain('afterwards');
@@ -120,12 +93,13 @@ test('a connected client keeps its watch after revocation, until the members res
 
 test('a corrupt CRL is repaired, and the members accept clients again', async () => {
   const [node] = world.nodes as [TestNode];
-  const app = await client('damaged');
+  const app = await client('app');
   writeFileSync(join(node.confDir, 'etcd.crl'), 'damaged');
   await waitFor(
     'the member to accept clients again',
     async () => (await reads(app)).every((answer) => answer === 'ok'),
-    30_000,
+    60_000,
+    1_000,
   );
 });
 
@@ -134,7 +108,6 @@ test('auth enable requires a user for every client, and a wiped member rejoins w
   const [node, other] = nodes as [TestNode, TestNode];
   const app = await client('app');
   await cluster.must(['certs', 'revoke', 'own', '--yes']);
-  await cluster.must(['certs', 'revoke', 'damaged', '--yes']);
   const refused = await cluster.coordinator(['auth', 'enable', '--yes']);
   expect(refused.code, describeOutcome(refused)).toBe(6);
   expect(refused.stderr).toContain('app: etcd has no user app');

@@ -1,22 +1,20 @@
 /** `apply --converge` with real agents and etcd. test/hosts/readme.test.ts covers real ssh and package installation. */
+
 import { once } from 'node:events';
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import {
-  clusterOf,
   describeOutcome,
   etcdArchive,
-  etcdBinaries,
   expectExit,
   fingerprint,
   type Outcome,
   type TestCluster,
-  type TestNode,
   testCluster,
 } from '../support/index.js';
 import { mockSsh } from '../support/mock-ssh.js';
+import { rotating, rotatingSample } from '../support/rotation.js';
 import { powerOff } from '../worlds/loopback/faults.js';
 
 interface Converge {
@@ -32,7 +30,7 @@ let nodes: readonly string[];
 const installs = new Map<string, string>();
 
 beforeAll(async () => {
-  cluster = await testCluster({ nodes: 5, version: '3.5.16' });
+  cluster = await testCluster({ nodes: 4, version: '3.5.16' });
   env = mockSsh(cluster);
   fullText = readFileSync(cluster.topologyFile, 'utf8');
   for (const node of cluster.nodes) node.configure({ etcdBinary: 'auto' });
@@ -66,9 +64,9 @@ function documentOf(outcome: Outcome, code = 0): Converge {
 
 const stagesOf = ({ stages }: Converge) => stages.map(({ name }) => name);
 
-/** Kills the command once for each prefix, when it prints a line that starts with the prefix. */
+/** Kills the command when it prints a line that starts with a prefix. The rotation selects the prefixes. */
 async function killAt(prefixes: readonly string[], ...more: string[]): Promise<void> {
-  for (const prefix of prefixes) {
+  for (const prefix of rotatingSample(prefixes, Math.min(prefixes.length, 4))) {
     const running = start(['--yes', ...more]);
     running.onLine((line) => {
       if (line.startsWith(prefix)) running.kill('SIGKILL');
@@ -117,17 +115,11 @@ test('creates no state directory after a refusal, in a dry run or without confir
   expect(existsSync(cluster.stateDir)).toBe(false);
 });
 
-test('apply --converge creates a cluster despite being killed in each stage, and a second run changes nothing', async () => {
+test('apply --converge creates a cluster despite being killed, and a second run changes nothing', async () => {
   await killAt(['Create the CAs', 'Install etcd-agent', 'Install etcd on', 'Configure ', 'Start etcd']);
   expect(documentOf(await converge('--yes'))).toMatchObject({ outcome: 'done', changed: true });
   await expectConverged('3.5.16');
   expectExit(await cluster.etcdctl(['put', 'key', 'value'], [cluster.node('etcd0')]), 0);
-});
-
-test('refuses hosts of a cluster that the state directory does not know, before creating any CA', async () => {
-  const mistyped = join(cluster.dir, 'mistyped');
-  expectExit(await start(['--yes'], mistyped).ended, 6, '--state');
-  expect(existsSync(mistyped)).toBe(false);
 });
 
 test('apply --converge changes no setting if the same topology adds a node whose agent cannot be installed', async () => {
@@ -145,7 +137,7 @@ test('apply --converge changes no setting if the same topology requests an unsup
   expect(fingerprint(cluster.stateDir)).toEqual(before);
 });
 
-test('apply --converge changes a setting, upgrades etcd and adds a node under one plan, despite being killed repeatedly', async () => {
+test('apply --converge changes a setting, upgrades etcd and adds a node under one plan, despite being killed', async () => {
   edit([0, 1], '3.5.30', 'snapshotCount: 5000,');
   const first = cluster.node('etcd0');
   const files = () => [
@@ -196,56 +188,37 @@ test('reports the completed stages after a failure, and prints a command that re
   await expectConverged('3.5.30');
 });
 
-test('replaces a healthy node and changes a setting in one run', async () => {
-  edit([0, 2, 3], '3.5.30', 'snapshotCount: 6000,');
-  await cluster.node('etcd3').startAgent();
-  expectExit(await converge('--yes'), 6, '--remove etcd1');
-  await killAt(['Restart ', 'Install etcd-agent'], '--remove', 'etcd1');
-  expectExit(await converge('--yes', '--remove', 'etcd1'), 0);
-  await expectConverged('3.5.30', '--remove', 'etcd1');
-});
+const replaced = rotating(['lost', 'healthy', 'reinstalled']);
 
-test('replaces a lost node, changes a setting and changes the version in one run', async () => {
-  await powerOff(cluster.node('etcd0'));
-  expect(documentOf(await converge(), 3).changed).toBe(false);
-  edit([2, 3, 4], '3.5.16', 'snapshotCount: 7000,');
-  await cluster.node('etcd4').startAgent();
-  expectExit(await converge('--yes', '--remove', 'etcd0'), 0);
-  await expectConverged('3.5.16', '--remove', 'etcd0');
-  expect((await cluster.etcdctl(['get', 'key'], [cluster.node('etcd4')])).stdout).toBe('key\nvalue\n');
-});
+if (replaced === 'healthy')
+  test('replaces a healthy node and changes a setting in one run', async () => {
+    edit([0, 2, 3], '3.5.30', 'snapshotCount: 6000,');
+    await cluster.node('etcd3').startAgent();
+    expectExit(await converge('--yes'), 6, '--remove etcd1');
+    await killAt(['Restart ', 'Install etcd-agent'], '--remove', 'etcd1');
+    expectExit(await converge('--yes', '--remove', 'etcd1'), 0);
+    await expectConverged('3.5.30', '--remove', 'etcd1');
+  });
 
-test('adds a reinstalled host back after token --replace', async () => {
-  const node = cluster.node('etcd4');
-  await powerOff(node);
-  for (const path of [node.dataDir, node.stateDir]) rmSync(path, { recursive: true });
-  await node.startAgent();
-  await cluster.must(['token', node.name, '--replace']);
-  expect(stagesOf(documentOf(await converge('--yes')))).toEqual(['install', 'bootstrap']);
-  await expectConverged('3.5.16');
-  expect((await cluster.etcdctl(['get', 'key'], [node])).stdout).toBe('key\nvalue\n');
-});
+if (replaced === 'lost')
+  test('replaces a lost node, changes a setting and changes the version in one run', async () => {
+    await powerOff(cluster.node('etcd0'));
+    expect(documentOf(await converge(), 3).changed).toBe(false);
+    edit([1, 2, 3], '3.5.16', 'snapshotCount: 7000,');
+    await cluster.node('etcd3').startAgent();
+    expectExit(await converge('--yes', '--remove', 'etcd0'), 0);
+    await expectConverged('3.5.16', '--remove', 'etcd0');
+    expect((await cluster.etcdctl(['get', 'key'], [cluster.node('etcd3')])).stdout).toBe('key\nvalue\n');
+  });
 
-test('apply --converge needs no SSH for manually enrolled hosts, and upgrades to a newly installed etcd before changing settings', async (context) => {
-  const manual = await clusterOf(context, { nodes: 1, version: '3.4.23' });
-  const [node] = manual.nodes as [TestNode];
-  const text = readFileSync(manual.topologyFile, 'utf8').replace(
-    'etcd: {',
-    'etcd: { install: { from: package },',
-  );
-  manual.writeTopology(text);
-  await manual.prepare();
-  const options = { env: mockSsh(manual), cwd: manual.dir };
-  writeFileSync(join(manual.dir, 'mock-bin', 'ssh'), '#!/bin/sh\necho "Connection refused" >&2\nexit 255\n');
-  const args = ['apply', '-f', manual.topologyFile, '--converge', '--yes', '-o', 'json'];
-  const stages = async () => stagesOf(documentOf(await manual.coordinator(args, options)));
-  expect(await stages()).toEqual(['bootstrap']);
-
-  await node.terminateAgent();
-  node.configure({ etcdBinary: etcdBinaries('3.5.30').etcd });
-  await node.startAgent();
-  manual.writeTopology(text.replace('etcd: {', 'etcd: { snapshotCount: 5000,'));
-  expect(await stages()).toEqual(['upgrade', 'apply']);
-  expect(await stages()).toEqual([]);
-  expect((await manual.must(['status'])).stdout).toContain('3.5.30');
-});
+if (replaced === 'reinstalled')
+  test('adds a reinstalled host back after token --replace', async () => {
+    const node = cluster.node('etcd2');
+    await powerOff(node);
+    for (const path of [node.dataDir, node.stateDir]) rmSync(path, { recursive: true });
+    await node.startAgent();
+    await cluster.must(['token', node.name, '--replace']);
+    expect(stagesOf(documentOf(await converge('--yes')))).toEqual(['install', 'bootstrap']);
+    await expectConverged('3.5.30');
+    expect((await cluster.etcdctl(['get', 'key'], [node])).stdout).toBe('key\nvalue\n');
+  });

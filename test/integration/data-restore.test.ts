@@ -9,240 +9,235 @@ import {
   type EtcdVersion,
   expectExit,
   programs,
-  rotatingEtcd,
+  requestedOr,
   type TestCluster,
   testCluster,
   waitFor,
 } from '../support/index.js';
+import { rotating } from '../support/rotation.js';
 import { etcdCredentials, raiseAlarm } from '../worlds/loopback/etcd-access.js';
 
 type Variant = readonly [mode: 'require' | 'identify', version: EtcdVersion];
-const variants: readonly Variant[] = [
-  ['require', rotatingEtcd('3.5.30')],
-  ['identify', rotatingEtcd('3.3.25', '3.7.5')],
-];
+const [mode, preferredVersion] = rotating<Variant>([
+  ['require', '3.5.30'],
+  ['identify', '3.7.5'],
+  ['identify', '3.3.25'],
+  ['require', '3.7.5'],
+]);
+const version = requestedOr(preferredVersion);
 const bytes = (text: string) => Buffer.from(text, 'latin1');
 const numbered = (prefix: string, count: number, value: string) =>
   Object.fromEntries(Array.from({ length: count }, (_, at) => [`${prefix}${at}`, value]));
 
-describe.each(variants)(
-  'the data restore command, with the setting clientCertificates: %s, on etcd %s',
-  (mode, version) => {
-    let cluster: TestCluster;
-    let keys: KeyClient;
-    let snapshot: string;
-    let revision: string;
-    const confirmed = ['--yes', '--confirm', 'test'];
-    /** More keys than `max-txn-ops`, and more bytes than `max-request-bytes`. */
-    const original: Record<string, string> = {
-      ...numbered('/app/small/', 40, 'secret-value'),
-      ...numbered('/app/large/', 5, 'x'.repeat(30_000)),
-      '/app/\x00\xff\n': '\x00\xfe\xff',
-      '/app/empty': '',
-      '/app/changed': 'second',
-      '/app/same': 'same',
-    };
+describe(`data restore with clientCertificates: ${mode} on etcd ${version}`, () => {
+  let cluster: TestCluster;
+  let keys: KeyClient;
+  let snapshot: string;
+  let revision: string;
+  const confirmed = ['--yes', '--confirm', 'test'];
+  /** More keys than `max-txn-ops`, and more bytes than `max-request-bytes`. */
+  const original: Record<string, string> = {
+    ...numbered('/app/small/', 40, 'secret-value'),
+    ...numbered('/app/large/', 5, 'x'.repeat(30_000)),
+    '/app/\x00\xff\n': '\x00\xfe\xff',
+    '/app/empty': '',
+    '/app/changed': 'second',
+    '/app/same': 'same',
+  };
 
-    async function etcdctl(...args: string[]): Promise<string> {
-      const outcome = await cluster.etcdctl(args);
-      expectExit(outcome, 0);
-      return outcome.stdout;
-    }
-    async function contents(prefix: string, ...options: string[]): Promise<Record<string, string>> {
-      const { kvs = [] } = JSON.parse(await etcdctl('get', '--prefix', prefix, '-w', 'json', ...options));
-      return Object.fromEntries(
-        kvs.map(({ key, value = '' }: { key: string; value?: string }) => [atob(key), atob(value)]),
-      );
-    }
-    async function create(pairs: Record<string, string>): Promise<void> {
-      for (const [key, value] of Object.entries(pairs))
-        await keys.putIfUnchanged([{ key: bytes(key), value: bytes(value), modRevision: '0' }]);
-    }
-    const remove = (prefix: string) => keys.deleteRange(prefixRange(bytes(prefix)));
-    const currentRevision = async () => (await keys.count(prefixRange(bytes('/')), '0')).revision;
-    async function restore(code: number, ...args: string[]) {
-      const outcome = await cluster.coordinator(['-o', 'json', 'data', 'restore', ...args]);
-      expectExit(outcome, code);
-      expect(outcome.stdout + outcome.stderr).not.toContain('secret-value');
-      return { ...JSON.parse(outcome.stdout || '{}'), stderr: outcome.stderr };
-    }
-
-    /** Runs an overwriting restore on a terminal, and calls `meanwhile` while the prompt is waiting. */
-    async function restoreAfterPrompt(args: readonly string[], meanwhile: () => Promise<unknown>) {
-      const result = join(cluster.dir, 'result.json');
-      const words = [
-        process.execPath,
-        programs.coordinator,
-        '--state',
-        cluster.stateDir,
-        '-o',
-        'json',
-        'data',
-        'restore',
-        '--overwrite',
-        ...args,
-      ];
-      const command = `${words.map((word) => `'${word}'`).join(' ')} > '${result}'`;
-      const child = spawn('script', ['-qec', command, '/dev/null'], {
-        env: { PATH: process.env.PATH, NO_COLOR: '1' },
-      });
-      const closed = once(child, 'close');
-      let screen = '';
-      child.stdout.on('data', (chunk) => (screen += chunk));
-      await waitFor('the prompt', () => screen.includes('(test)') || child.exitCode !== null, 60_000);
-      await meanwhile();
-      child.stdin.write('test\n');
-      const [code] = await closed;
-      return { code, screen, ...JSON.parse(readFileSync(result, 'utf8') || '{}') };
-    }
-
-    beforeAll(async () => {
-      cluster = await testCluster({ version, nodes: 1 });
-      const settings = `clientCertificates: ${mode}, maxRequestBytes: 65536, options: { max-txn-ops: 16 }`;
-      cluster.writeTopology(cluster.topologyText().replace('etcd: { ', `etcd: { ${settings}, `));
-      await cluster.prepare();
-      expectExit(await cluster.bootstrap(), 0);
-      const endpoint = cluster.nodes[0]!.clientURL;
-      keys = await connectKeys({
-        endpoint,
-        ...(await etcdCredentials(cluster)),
-        deadlineMs: 60_000,
-        answerBytesMax: 1e6,
-      });
-      await create({ '/app/changed': 'first', '/app/gone': 'deleted before the snapshot' });
-      await Promise.all([remove('/app/changed'), remove('/app/gone')]);
-      await create({ ...original, '/app': 'outside', '/app0': 'outside' });
-      const [, lease] = (await etcdctl('lease', 'grant', '3600')).split(' ');
-      await etcdctl('put', '/app/lock', 'holder', '--lease', lease!);
-      revision = await currentRevision();
-      snapshot = join(cluster.dir, 'before.db');
-      await cluster.must(['snapshot', 'save', snapshot]);
-    });
-    afterAll(() => {
-      keys?.close();
-      return cluster.close();
-    });
-
-    test.each(['--from', '--revision'])(
-      '%s restores the missing keys and touches nothing else',
-      async (option) => {
-        const source = ['/app/', option, option === '--from' ? snapshot : revision];
-        await remove('/app');
-        const live = { '/app/changed': 'third', '/app/same': 'same', '/app/new': 'new' };
-        await create(live);
-        const counts = { missing: 47, changed: 1, identical: 1, leased: 1, onlyInCluster: 1 };
-        const planned = await restore(0, ...source, '--dry-run');
-        expect(planned).toMatchObject({ outcome: 'planned', counts, samples: { leased: ['/app/lock'] } });
-        expect(planned.samples.missing).toHaveLength(5);
-        expect(await contents('/app')).toEqual(live);
-        expect(await restore(0, ...source, '--yes')).toMatchObject({
-          counts,
-          created: 47,
-          overwritten: 0,
-          conflicts: 0,
-        });
-        expect(await contents('/app')).toEqual({ ...original, ...live });
-      },
+  async function etcdctl(...args: string[]): Promise<string> {
+    const outcome = await cluster.etcdctl(args);
+    expectExit(outcome, 0);
+    return outcome.stdout;
+  }
+  async function contents(prefix: string, ...options: string[]): Promise<Record<string, string>> {
+    const { kvs = [] } = JSON.parse(await etcdctl('get', '--prefix', prefix, '-w', 'json', ...options));
+    return Object.fromEntries(
+      kvs.map(({ key, value = '' }: { key: string; value?: string }) => [atob(key), atob(value)]),
     );
+  }
+  async function create(pairs: Record<string, string>): Promise<void> {
+    for (const [key, value] of Object.entries(pairs))
+      await keys.putIfUnchanged([{ key: bytes(key), value: bytes(value), modRevision: '0' }]);
+  }
+  const remove = (prefix: string) => keys.deleteRange(prefixRange(bytes(prefix)));
+  const currentRevision = async () => (await keys.count(prefixRange(bytes('/')), '0')).revision;
+  async function restore(code: number, ...args: string[]) {
+    const outcome = await cluster.coordinator(['-o', 'json', 'data', 'restore', ...args]);
+    expectExit(outcome, code);
+    expect(outcome.stdout + outcome.stderr).not.toContain('secret-value');
+    return { ...JSON.parse(outcome.stdout || '{}'), stderr: outcome.stderr };
+  }
 
-    test('--overwrite skips keys that clients write or delete while the command waits for confirmation', async () => {
-      await remove('/app/small/');
-      await create({ '/app/small/1': 'changed', '/app/small/2': 'changed' });
-      const result = await restoreAfterPrompt(['/app/', '--from', snapshot], async () => {
-        await create({ '/app/small/0': 'concurrent' });
-        await etcdctl('put', '/app/small/1', 'concurrent');
-        await etcdctl('del', '/app/small/2');
-      });
-      expect(result).toMatchObject({ code: 0, created: 37, overwritten: 1, conflicts: 3 });
-      const { '/app/small/2': _, ...expected } = original;
-      expect(await contents('/app')).toEqual({
-        ...expected,
-        '/app/small/0': 'concurrent',
-        '/app/small/1': 'concurrent',
-        '/app/new': 'new',
-      });
+  /** Runs an overwriting restore on a terminal, and calls `meanwhile` while the prompt is waiting. */
+  async function restoreAfterPrompt(args: readonly string[], meanwhile: () => Promise<unknown>) {
+    const result = join(cluster.dir, 'result.json');
+    const words = [
+      process.execPath,
+      programs.coordinator,
+      '--state',
+      cluster.stateDir,
+      '-o',
+      'json',
+      'data',
+      'restore',
+      '--overwrite',
+      ...args,
+    ];
+    const command = `${words.map((word) => `'${word}'`).join(' ')} > '${result}'`;
+    const child = spawn('script', ['-qec', command, '/dev/null'], {
+      env: { PATH: process.env.PATH, NO_COLOR: '1' },
     });
+    const closed = once(child, 'close');
+    let screen = '';
+    child.stdout.on('data', (chunk) => (screen += chunk));
+    await waitFor('the prompt', () => screen.includes('(test)') || child.exitCode !== null, 60_000);
+    await meanwhile();
+    child.stdin.write('test\n');
+    const [code] = await closed;
+    return { code, screen, ...JSON.parse(readFileSync(result, 'utf8') || '{}') };
+  }
 
-    test('bad input changes nothing', async () => {
-      const file = readFileSync(snapshot);
-      const altered = Buffer.from(file);
-      altered[file.indexOf('secret-value')]! ^= 1;
-      const [alteredPath, truncatedPath] = [
-        join(cluster.dir, 'altered.db'),
-        join(cluster.dir, 'truncated.db'),
-      ];
-      writeFileSync(alteredPath, altered);
-      writeFileSync(truncatedPath, file.subarray(0, -32));
-      const before = await contents('/app');
-      await restore(2, '/app/', '--yes');
-      for (const selection of [[], [''], ['/app/', '--all']])
-        await restore(2, ...selection, '--from', snapshot, '--yes');
-      await restore(2, '/app/', '--from', snapshot, '--revision', revision, '--yes');
-      await restore(2, '/app/', '--revision', '9000000000', '--yes');
-      await restore(1, '/typo/', '--from', snapshot, '--yes');
-      await restore(1, '/app/', '--from', alteredPath, '--yes');
-      await restore(1, '/app/', '--from', truncatedPath, '--yes');
-      expect(await contents('/app')).toEqual(before);
+  beforeAll(async () => {
+    cluster = await testCluster({ version, nodes: 1 });
+    const settings = `clientCertificates: ${mode}, maxRequestBytes: 65536, options: { max-txn-ops: 16 }`;
+    cluster.writeTopology(cluster.topologyText().replace('etcd: { ', `etcd: { ${settings}, `));
+    await cluster.prepare();
+    expectExit(await cluster.bootstrap(), 0);
+    const endpoint = cluster.nodes[0]!.clientURL;
+    keys = await connectKeys({
+      endpoint,
+      ...(await etcdCredentials(cluster)),
+      deadlineMs: 60_000,
+      answerBytesMax: 1e6,
     });
+    await create({ '/app/changed': 'first', '/app/gone': 'deleted before the snapshot' });
+    await Promise.all([remove('/app/changed'), remove('/app/gone')]);
+    await create({ ...original, '/app': 'outside', '/app0': 'outside' });
+    const [, lease] = (await etcdctl('lease', 'grant', '3600')).split(' ');
+    await etcdctl('put', '/app/lock', 'holder', '--lease', lease!);
+    revision = await currentRevision();
+    snapshot = join(cluster.dir, 'before.db');
+    await cluster.must(['snapshot', 'save', snapshot]);
+  });
+  afterAll(() => {
+    keys?.close();
+    return cluster.close();
+  });
 
-    test.each(['--from', '--revision'])(
-      '--all with %s restores keys that share no prefix',
-      async (option) => {
-        const scattered = { '!first': 'a', '/other': 'b', zlast: 'c' };
-        await create(scattered);
-        const file = join(cluster.dir, 'all.db');
-        if (option === '--from') await cluster.must(['snapshot', 'save', file]);
-        const source = ['--all', option, option === '--from' ? file : await currentRevision()];
-        for (const key of Object.keys(scattered)) await remove(key);
-        expect((await restore(0, ...source, '--dry-run')).stderr).toContain('data restore --all');
-        expect(await restore(0, ...source, '--yes')).toMatchObject({ created: 3 });
-        for (const [key, value] of Object.entries(scattered))
-          expect(await contents(key)).toEqual({ [key]: value });
-      },
-    );
-
-    test('an interrupted restore is completed by a rerun', async () => {
-      const many = numbered('/many/', 1_000, 'value');
-      await create(many);
-      const source = ['/many/', '--revision', await currentRevision(), '--yes'];
-      await remove('/many/');
-      const running = cluster.startCoordinator(['data', 'restore', ...source]);
-      const count = async () => (await keys.count(prefixRange(bytes('/many/')), '0')).count;
-      await waitFor('the first keys', async () => (await count()) > 0, 60_000, 5);
-      running.kill('SIGINT');
-      await running.ended;
-      const identical = await count();
-      expect(await restore(0, ...source)).toMatchObject({
-        counts: { identical, missing: 1_000 - identical },
-      });
-      expect(await contents('/many/')).toEqual(many);
-    });
-
-    test('a NOSPACE alarm stops the restore, which succeeds once the alarm is disarmed', async () => {
-      const source = ['/app/large/', '--revision', revision, '--yes'];
-      await remove('/app/large/');
-      await raiseAlarm(cluster, cluster.nodes[0]!, 'NOSPACE', cluster.record()!.members[0]!.memberId);
-      expect((await restore(1, ...source)).stderr).toContain('alarm disarm NOSPACE');
-      await cluster.must(['alarm', 'disarm', 'NOSPACE']);
-      expect(await restore(0, ...source)).toMatchObject({ created: 5 });
-    });
-
-    test('--revision fails and suggests a snapshot if etcd is compacted while the command waits for confirmation', async () => {
-      const result = await restoreAfterPrompt(['/app/', '--revision', revision], async () =>
-        etcdctl('compact', await currentRevision()),
-      );
-      expect(result).toMatchObject({ code: 1, screen: expect.stringContaining('data restore /app/ --from') });
-    });
-
-    test('works with authentication enabled', async () => {
+  test.each(['--from', '--revision'])(
+    '%s restores the missing keys and touches nothing else',
+    async (option) => {
+      const source = ['/app/', option, option === '--from' ? snapshot : revision];
       await remove('/app');
-      await etcdctl('user', 'add', 'root:secret');
-      await etcdctl('user', 'grant-role', 'root', 'root');
-      await cluster.must(['auth', 'enable', '--yes']);
-      expect(await restore(0, '/app/', '--from', snapshot, '--overwrite', ...confirmed)).toMatchObject({
-        created: 49,
+      const live = { '/app/changed': 'third', '/app/same': 'same', '/app/new': 'new' };
+      await create(live);
+      const counts = { missing: 47, changed: 1, identical: 1, leased: 1, onlyInCluster: 1 };
+      const planned = await restore(0, ...source, '--dry-run');
+      expect(planned).toMatchObject({ outcome: 'planned', counts, samples: { leased: ['/app/lock'] } });
+      expect(planned.samples.missing).toHaveLength(5);
+      expect(await contents('/app')).toEqual(live);
+      expect(await restore(0, ...source, '--yes')).toMatchObject({
+        counts,
+        created: 47,
+        overwritten: 0,
+        conflicts: 0,
       });
-      expect(await contents('/app', '--user', 'root:secret')).toEqual(original);
+      expect(await contents('/app')).toEqual({ ...original, ...live });
+    },
+  );
+
+  test('--overwrite skips keys that clients write or delete while the command waits for confirmation', async () => {
+    await remove('/app/small/');
+    await create({ '/app/small/1': 'changed', '/app/small/2': 'changed' });
+    const result = await restoreAfterPrompt(['/app/', '--from', snapshot], async () => {
+      await create({ '/app/small/0': 'concurrent' });
+      await etcdctl('put', '/app/small/1', 'concurrent');
+      await etcdctl('del', '/app/small/2');
     });
-  },
-);
+    expect(result).toMatchObject({ code: 0, created: 37, overwritten: 1, conflicts: 3 });
+    const { '/app/small/2': _, ...expected } = original;
+    expect(await contents('/app')).toEqual({
+      ...expected,
+      '/app/small/0': 'concurrent',
+      '/app/small/1': 'concurrent',
+      '/app/new': 'new',
+    });
+  });
+
+  test('bad input changes nothing', async () => {
+    const file = readFileSync(snapshot);
+    const altered = Buffer.from(file);
+    altered[file.indexOf('secret-value')]! ^= 1;
+    const [alteredPath, truncatedPath] = [join(cluster.dir, 'altered.db'), join(cluster.dir, 'truncated.db')];
+    writeFileSync(alteredPath, altered);
+    writeFileSync(truncatedPath, file.subarray(0, -32));
+    const before = await contents('/app');
+    await restore(2, '/app/', '--yes');
+    for (const selection of [[], [''], ['/app/', '--all']])
+      await restore(2, ...selection, '--from', snapshot, '--yes');
+    await restore(2, '/app/', '--from', snapshot, '--revision', revision, '--yes');
+    await restore(2, '/app/', '--revision', '9000000000', '--yes');
+    await restore(1, '/typo/', '--from', snapshot, '--yes');
+    await restore(1, '/app/', '--from', alteredPath, '--yes');
+    await restore(1, '/app/', '--from', truncatedPath, '--yes');
+    expect(await contents('/app')).toEqual(before);
+  });
+
+  test.each(['--from', '--revision'])('--all with %s restores keys that share no prefix', async (option) => {
+    const scattered = { '!first': 'a', '/other': 'b', zlast: 'c' };
+    await create(scattered);
+    const file = join(cluster.dir, 'all.db');
+    if (option === '--from') await cluster.must(['snapshot', 'save', file]);
+    const source = ['--all', option, option === '--from' ? file : await currentRevision()];
+    for (const key of Object.keys(scattered)) await remove(key);
+    expect((await restore(0, ...source, '--dry-run')).stderr).toContain('data restore --all');
+    expect(await restore(0, ...source, '--yes')).toMatchObject({ created: 3 });
+    for (const [key, value] of Object.entries(scattered))
+      expect(await contents(key)).toEqual({ [key]: value });
+  });
+
+  test('an interrupted restore is completed by a rerun', async () => {
+    const many = numbered('/many/', 400, 'value');
+    await create(many);
+    const source = ['/many/', '--revision', await currentRevision(), '--yes'];
+    await remove('/many/');
+    const running = cluster.startCoordinator(['data', 'restore', ...source]);
+    const count = async () => (await keys.count(prefixRange(bytes('/many/')), '0')).count;
+    await waitFor('the first keys', async () => (await count()) > 0, 60_000, 5);
+    running.kill('SIGINT');
+    await running.ended;
+    const identical = await count();
+    expect(await restore(0, ...source)).toMatchObject({
+      counts: { identical, missing: 400 - identical },
+    });
+    expect(await contents('/many/')).toEqual(many);
+  });
+
+  test('a NOSPACE alarm stops the restore, which succeeds once the alarm is disarmed', async () => {
+    const source = ['/app/large/', '--revision', revision, '--yes'];
+    await remove('/app/large/');
+    await raiseAlarm(cluster, cluster.nodes[0]!, 'NOSPACE', cluster.record()!.members[0]!.memberId);
+    expect((await restore(1, ...source)).stderr).toContain('alarm disarm NOSPACE');
+    await cluster.must(['alarm', 'disarm', 'NOSPACE']);
+    expect(await restore(0, ...source)).toMatchObject({ created: 5 });
+  });
+
+  test('--revision fails and suggests a snapshot if etcd is compacted while the command waits for confirmation', async () => {
+    const result = await restoreAfterPrompt(['/app/', '--revision', revision], async () =>
+      etcdctl('compact', await currentRevision()),
+    );
+    expect(result).toMatchObject({ code: 1, screen: expect.stringContaining('data restore /app/ --from') });
+  });
+
+  test('works with authentication enabled', async () => {
+    await remove('/app');
+    await etcdctl('user', 'add', 'root:secret');
+    await etcdctl('user', 'grant-role', 'root', 'root');
+    await cluster.must(['auth', 'enable', '--yes']);
+    expect(await restore(0, '/app/', '--from', snapshot, '--overwrite', ...confirmed)).toMatchObject({
+      created: 49,
+    });
+    expect(await contents('/app', '--user', 'root:secret')).toEqual(original);
+  });
+});

@@ -8,7 +8,6 @@ import {
   clusterOf,
   type EtcdVersion,
   etcdctlTimeouts,
-  etcdVersions,
   expectExit,
   kill,
   runProgram,
@@ -17,7 +16,9 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { hasRelease, releasedPrograms } from '../support/releases.js';
+import { releasedPrograms } from '../support/releases.js';
+import { rotating, rotatingSample } from '../support/rotation.js';
+import { needs } from '../tools/needs.js';
 import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
 
 const waitMs = 120_000;
@@ -33,7 +34,7 @@ const all: readonly (readonly [EtcdVersion, 'password' | 'certificate'])[] = [
   ['3.7.5', 'certificate'],
 ];
 
-describe.each(all.filter(([version]) => etcdVersions.includes(version)))(
+describe.each(rotatingSample(all, 2).filter(([version]) => needs(`etcd ${version}`)))(
   'etcd %s, with a client that is identified by its %s',
   (version, login) => {
     let cluster: TestCluster;
@@ -192,7 +193,7 @@ describe.each(all.filter(([version]) => etcdVersions.includes(version)))(
       await waitFor('the worker to exit', () => !hasWorker(), 60_000);
     });
 
-    test.for(['--sample=6m', '--sample=5', '--limit=0', '--since=x'])(
+    test.for(rotatingSample(['--sample=6m', '--sample=5', '--limit=0', '--since=x'], 4))(
       '%s is a usage error',
       async (option) => {
         expectExit(await top(cluster, option), 2, 'Expected a');
@@ -201,9 +202,8 @@ describe.each(all.filter(([version]) => etcdVersions.includes(version)))(
   },
 );
 
-test.skipIf(!hasRelease('15b0a96f'))(
-  'if one agent is too old and another member is down, the writes are read on the third node',
-  async (context) => {
+if (rotating([false, true, false]) && needs('release 15b0a96f')) {
+  test('if one agent is too old and another member is down, the writes are read on the third node', async (context) => {
     const cluster = await clusterOf(context);
     const [older, down, third] = [cluster.node('etcd0'), cluster.node('etcd1'), cluster.node('etcd2')];
     older.agentProgram = (await releasedPrograms('15b0a96f')).agent;
@@ -220,5 +220,5 @@ test.skipIf(!hasRelease('15b0a96f'))(
     expectExit(outcome, 3, 'the agent on etcd0 is too old', 'install etcd0');
     expect(outcome.stdout).toContain('WAL of etcd2');
     expect(outcome.stdout).toMatch(/ late$/m);
-  },
-);
+  });
+}

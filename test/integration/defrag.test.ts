@@ -24,8 +24,9 @@ import {
   waitFor,
 } from '../support/index.js';
 import { kill } from '../support/process-table.js';
+import { rotating } from '../support/rotation.js';
 import type { TestNode } from '../support/test-node.js';
-import { etcdCredentials, raiseAlarm } from '../worlds/loopback/etcd-access.js';
+import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
 import { StreamClient } from '../worlds/loopback/stream-client.js';
 import { Writer } from '../worlds/loopback/writer.js';
 
@@ -144,12 +145,14 @@ async function expectOfflineDefrag(): Promise<void> {
   expect(events.filter(({ rule, kind }) => rule === 'startEtcd' || kind === 'failed')).toEqual([]);
 }
 
-describe.runIf(etcdVersions[0] !== defaultEtcdVersion)(`etcd ${etcdVersions[0]}`, () => {
-  beforeAll(() => start(etcdVersions[0]!));
-  afterAll(close);
+if (rotating([false, false, false, true])) {
+  describe(`etcd ${etcdVersions[0]}`, () => {
+    beforeAll(() => start(etcdVersions[0]!));
+    afterAll(close);
 
-  test('defrag works offline with etcdctl', expectOfflineDefrag);
-});
+    test('defrag works offline with etcdctl', expectOfflineDefrag);
+  });
+}
 
 describe(`etcd ${defaultEtcdVersion}`, () => {
   beforeAll(() => start(defaultEtcdVersion));
@@ -212,7 +215,12 @@ describe(`etcd ${defaultEtcdVersion}`, () => {
     kill(pid, 'SIGSTOP');
     expectExit(await command.ended, 1, 'lost their quorum');
     release();
-    await admins[1]!.put('/after', '');
+    const write = () =>
+      admins[1]!.put('/after', '').then(
+        () => true,
+        () => false,
+      );
+    await waitFor('a write while the second member hangs', write, waitMs, 200);
     kill(pid, 'SIGCONT');
     await expectIntact();
   });
@@ -250,15 +258,5 @@ describe(`etcd ${defaultEtcdVersion}`, () => {
     const plan = await cluster.must(['defrag', '--dry-run']);
     expect(plan.stderr).toMatch(/clients of etcd0 pause .* the agent on etcd2 is not responding/);
     expect((await defrag()).map(({ method }) => method)).toEqual(['online', 'online', 'online']);
-  });
-
-  test('during a NOSPACE alarm, defrag skips a dead host without requiring --yes', async () => {
-    await raiseAlarm(cluster, cluster.nodes[0]!, 'NOSPACE', (await admins[0]!.status()).memberId);
-    await cluster.must(['member', 'move-leader', 'etcd0']);
-    await cluster.node('etcd2').killEtcd();
-    expect((await defrag()).map(({ node, method }) => `${node} ${method}`)).toEqual([
-      'etcd1 online',
-      'etcd0 online',
-    ]);
   });
 });

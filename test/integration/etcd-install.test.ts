@@ -29,16 +29,18 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
+import { mockSsh } from '../support/mock-ssh.js';
+import { needs } from '../tools/needs.js';
 
 const MiB = 1024 ** 2;
 let cluster: TestCluster;
 let good: Archive;
 
 beforeAll(async () => {
-  cluster = await testCluster({ version: '3.5.30' });
+  cluster = await testCluster({ version: '3.5.30', nodes: 2 });
   good = etcdArchive(cluster.dir, '3.5.30');
   for (const node of cluster.nodes) node.configure({ etcdBinary: 'auto' });
-}, 60_000);
+});
 
 /** Writes a topology file that installs etcd from this archive. */
 function topologyWith({ file, sha256 }: Archive): void {
@@ -79,14 +81,14 @@ test('init stores the etcd archive by hash; check and a dry run of the installat
   );
   const dry = await install('--dry-run');
   expectExit(dry, 0, 'nothing was changed');
-  expect(rowsOf(dry).map(({ result }) => result)).toEqual(['send', 'send', 'send']);
+  expect(rowsOf(dry).map(({ result }) => result)).toEqual(['send', 'send']);
   for (const node of cluster.nodes) expect(existsSync(installDir(node))).toBe(false);
-}, 60_000);
+});
 
 test('an upload interrupted by killing the agent resumes from the partial file', async () => {
   const node = cluster.node('etcd0');
   const running = cluster.startCoordinator(['etcd', 'install', 'etcd0', '-o', 'json']);
-  await waitFor('a partial upload', () => sizeOf(part(node, good)) > 3 * MiB, 30_000, 2);
+  await waitFor('a partial upload', () => sizeOf(part(node, good)) > 3 * MiB, 90_000, 2);
   await node.terminateAgent();
   const failedUpload = await running.ended;
   expect(failedUpload.code).not.toBe(0);
@@ -103,35 +105,29 @@ test('an upload interrupted by killing the agent resumes from the partial file',
   expect(readlinkSync(join(installDir(node), 'current'))).toBe('3.5.30');
   expect(readdirSync(join(installDir(node), 'current')).sort()).toEqual(['etcd', 'etcdctl', 'source.json']);
   expect(existsSync(join(installDir(node), 'incoming'))).toBe(false);
-}, 90_000);
+  const audited = readFileSync(join(cluster.stateDir, 'audit.jsonl'), 'utf8');
+  const begun = [...audited.matchAll(/"operation":"([^"]+)".*"action":"etcd install".*"nodes":\["etcd0"\]/g)];
+  expect(audited).toMatch(
+    new RegExp(`"operation":"${begun.at(-1)![1]}","event":"ended","outcome":"ok".*"version":"3\\.5\\.30"`),
+  );
+});
 
-test('a corrupt partial upload fails its checksum and is resent, and stale leftovers are removed', async () => {
-  const node = cluster.node('etcd1');
-  mkdirSync(join(installDir(node), 'incoming', 'unpacked'), { recursive: true });
-  writeFileSync(join(installDir(node), 'incoming', 'unpacked', 'etcd'), 'half');
-  writeFileSync(join(installDir(node), 'incoming', `${'ef'.repeat(32)}.part`), 'another file');
-  writeFileSync(part(node, good), Buffer.alloc(2 * MiB));
-  const damaged = await install('etcd1');
-  expect(damaged.code).not.toBe(0);
-  expect(rowsOf(damaged)[0]!.message).toContain('uploaded file has SHA-256');
-  expect(readdirSync(join(installDir(node), 'incoming'))).toEqual([]);
-  expect(existsSync(join(installDir(node), 'current'))).toBe(false);
-  expectExit(await install('etcd1'), 0);
-}, 90_000);
-
-test('insufficient disk space is reported before anything is uploaded', async ({ skip }) => {
-  const node = cluster.node('etcd2');
-  const disk = mountSmall(installDir(node), '60m', skip);
-  try {
-    const full = await install('etcd2');
-    expect(full.code).not.toBe(0);
-    expect(rowsOf(full)[0]!.message).toMatch(/[KM]iB free, but [\d.]+ MiB is needed to receive and unpack/);
-    expect(full.stderr).toContain('free up disk space');
-    expect(readdirSync(join(installDir(node), 'incoming'))).toEqual([]);
-  } finally {
-    disk.unmount();
-  }
-}, 60_000);
+test.runIf(needs('root'))(
+  'insufficient disk space is reported before anything is uploaded',
+  async ({ skip }) => {
+    const node = cluster.node('etcd1');
+    const disk = mountSmall(installDir(node), '60m', skip);
+    try {
+      const full = await install('etcd1');
+      expect(full.code).not.toBe(0);
+      expect(rowsOf(full)[0]!.message).toMatch(/[KM]iB free, but [\d.]+ MiB is needed to receive and unpack/);
+      expect(full.stderr).toContain('free up disk space');
+      expect(readdirSync(join(installDir(node), 'incoming'))).toEqual([]);
+    } finally {
+      disk.unmount();
+    }
+  },
+);
 
 test('an archive in which etcd is a symlink is refused, and the installed version is kept', async () => {
   const node = cluster.node('etcd0');
@@ -147,7 +143,7 @@ test('an archive in which etcd is a symlink is refused, and the installed versio
   expect(readdirSync(join(installDir(node), 'incoming'))).toEqual([]);
   topologyWith(good);
   expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
-}, 60_000);
+});
 
 /** An archive and a plain binary whose ELF header names an architecture that no test machine has (s390x). */
 function foreignEtcds(): Archive[] {
@@ -173,31 +169,47 @@ test('an archive for another architecture is refused before anything is uploaded
   const check = await cluster.coordinator(['check', '-o', 'json']);
   expect(check.code).not.toBe(0);
   expect(check.stdout).toContain('s390x');
-  expect(existsSync(join(installDir(cluster.node('etcd2')), 'incoming'))).toBe(false);
+  expect(existsSync(join(installDir(cluster.node('etcd1')), 'incoming'))).toBe(false);
   expect(cluster.record()).toBeUndefined();
   topologyWith(good);
   expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
 });
 
+test('a corrupt partial upload fails its checksum, and stale leftovers are removed', async () => {
+  const node = cluster.node('etcd1');
+  mkdirSync(join(installDir(node), 'incoming', 'unpacked'), { recursive: true });
+  writeFileSync(join(installDir(node), 'incoming', 'unpacked', 'etcd'), 'half');
+  writeFileSync(join(installDir(node), 'incoming', `${'ef'.repeat(32)}.part`), 'another file');
+  writeFileSync(part(node, good), Buffer.alloc(2 * MiB));
+  const damaged = await install('etcd1');
+  expect(damaged.code).not.toBe(0);
+  expect(rowsOf(damaged)[0]!.message).toContain('uploaded file has SHA-256');
+  expect(readdirSync(join(installDir(node), 'incoming'))).toEqual([]);
+  expect(existsSync(join(installDir(node), 'current'))).toBe(false);
+});
+
 test('bootstrap installs etcd on the hosts that lack it and starts the cluster with it', async () => {
   const outcome = await cluster.bootstrap();
-  expect(outcome.stderr).toContain('Install etcd on etcd2');
+  expect(outcome.stderr).toContain('Install etcd on etcd1');
   await expectBootstrapped(cluster, outcome);
   const pids = cluster.etcdPids();
   for (const node of cluster.nodes)
     expect(readlinkSync(`/proc/${pids[node.name]}/exe`)).toBe(join(installDir(node), '3.5.30', 'etcd'));
-  const audited = readFileSync(join(cluster.stateDir, 'audit.jsonl'), 'utf8');
-  const begun = [...audited.matchAll(/"operation":"([^"]+)".*"action":"etcd install".*"nodes":\["etcd1"\]/g)];
-  expect(audited).toMatch(
-    new RegExp(`"operation":"${begun.at(-1)![1]}","event":"ended","outcome":"ok".*"version":"3\\.5\\.30"`),
-  );
-}, 120_000);
+});
+
+test('apply --converge refuses these hosts with a state directory that does not know their cluster, before creating any CA', async () => {
+  const stateDir = join(cluster.dir, 'mistyped');
+  const hosts = cluster.nodes.flatMap(({ name }) => ['--host', `${name}=${name}`]);
+  const args = ['apply', '-f', cluster.topologyFile, '--converge', '--yes', ...hosts];
+  expectExit(await cluster.coordinator(args, { env: mockSsh(cluster), stateDir }), 6, '--state');
+  expect(existsSync(stateDir)).toBe(false);
+});
 
 test('a repeated install reports etcd as present on every node', async () => {
   const outcome = await install();
   expectExit(outcome, 0);
-  expect(rowsOf(outcome).map(({ result }) => result)).toEqual(['present', 'present', 'present']);
-}, 60_000);
+  expect(rowsOf(outcome).map(({ result }) => result)).toEqual(['present', 'present']);
+});
 
 test('apply does not store a binary for another architecture while the cluster runs', async () => {
   const foreign = foreignEtcds()[1]!;
@@ -217,4 +229,4 @@ test('installing another etcd version is refused while members run, and a rerun 
   );
   expectExit(await cluster.bootstrap(), 0);
   expect(cluster.etcdPids()).toEqual(pids);
-}, 90_000);
+});

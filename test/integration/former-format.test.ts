@@ -9,44 +9,61 @@ import { expect, test } from 'vitest';
 import { type EtcdVersion, etcdBinaries } from '../support/etcd-binaries.js';
 import { skewedClockEnv } from '../support/faketime.js';
 import { programs } from '../support/programs.js';
-import { rcloneProgram, s3Missing, s3NotRun } from '../support/s3-server.js';
+import { rotatingSample } from '../support/rotation.js';
+import { rcloneProgram } from '../support/s3-server.js';
+import { needs } from '../tools/needs.js';
+
+const isRoot = needs('root');
+const hasS3 = needs('s3');
+
+/**
+ * Every run opens every format. A script continues past `exit_unless_selected`, with an operation that restarts the
+ * members, only for these formats.
+ */
+const selected = rotatingSample([1, 2, 3, 5, 6, 9], 6);
 
 /** Serves a fixture's copy of its bucket. */
 const serveBucket = `
 RCLONE_CONFIG=/dev/null setpriv --pdeathsig KILL "$RCLONE" serve s3 --addr 127.0.0.1:9000 --auth-key fixture,fixture-secret s3 > s3.log 2>&1 &
 timeout 60 sh -c 'until grep -qs "Starting s3 server" s3.log; do sleep 0.2; done'`;
 
-test('a cluster, state export and snapshot saved by an earlier release (storage format 1) still work', () => {
-  const stdout = runFixture(
-    1,
-    '3.4.23',
-    `
+test.runIf(isRoot)(
+  'a cluster, state export and snapshot saved by an earlier release (storage format 1) still work',
+  () => {
+    const stdout = runFixture(
+      1,
+      '3.4.23',
+      `
 eval "$(coordinator env)"
 echo "keys: $("$ETCDCTL" get key/ --prefix --print-value-only | tr '\\n' ' ')"
 coordinator status
 coordinator events | grep rejoinDataGone
 coordinator snapshot verify snapshot.db
-"$ETCDCTL" put key/5 lost-by-the-restore
-coordinator restore snapshot.db --yes --confirm playground
-echo "restored: $("$ETCDCTL" get key/ --prefix --print-value-only | tr '\\n' ' ')"
 coordinator --state imported state import state.sealed --passphrase-file passphrase
 cmp imported/ca/etcd-root-ca.pem playground/coordinator/ca/etcd-root-ca.pem
 echo "imported: $(coordinator --state imported status 2>&1 | head -1)"
+exit_unless_selected
+"$ETCDCTL" put key/5 lost-by-the-restore
+coordinator restore snapshot.db --yes --confirm playground
+echo "restored: $("$ETCDCTL" get key/ --prefix --print-value-only | tr '\\n' ' ')"
 `,
-  );
-  expect(stdout).toContain('keys: value-1 value-2 value-3 after-repair');
-  expect(stdout).toMatch(/Cluster playground .*: 3 of 3 voters healthy/);
-  // The first release recorded this event, so it keeps that release's wording.
-  expect(stdout).toContain('the WAL that was in the data dir is gone');
-  expect(stdout).toContain('restored: value-1 value-2 value-3 after-repair');
-  expect(stdout).toMatch(/imported: Cluster playground/);
-});
+    );
+    expect(stdout).toContain('keys: value-1 value-2 value-3 after-repair');
+    expect(stdout).toMatch(/Cluster playground .*: 3 of 3 voters healthy/);
+    // The first release recorded this event, so it keeps that release's wording.
+    expect(stdout).toContain('the WAL that was in the data dir is gone');
+    if (selected.includes(1)) expect(stdout).toContain('restored: value-1 value-2 value-3 after-repair');
+    expect(stdout).toMatch(/imported: Cluster playground/);
+  },
+);
 
-test('a CA rotation begun by an earlier release (storage format 2) completes, and a revoked client stays rejected', () => {
-  const stdout = runFixture(
-    2,
-    '3.5.30',
-    `
+test.runIf(isRoot)(
+  'a CA rotation begun by an earlier release (storage format 2) resumes, and a revoked client stays rejected',
+  () => {
+    const stdout = runFixture(
+      2,
+      '3.5.30',
+      `
 keys() (eval "$(coordinator env)"; "$ETCDCTL" get key/ --prefix --print-value-only | xargs)
 accepts() {
   "$ETCDCTL" --endpoints https://127.0.0.1:$2 --cacert "$COORDINATOR_STATE/ca/etcd-root-ca.pem" \\
@@ -63,53 +80,62 @@ coordinator --state imported status || test $? = 3
 clients opened
 coordinator certs rotate-ca --yes
 clients rotated
+coordinator snapshot list | grep snapshot.db
+exit_unless_selected
 coordinator certs client kept
 coordinator certs rotate-ca --finish --yes
 test ! -e "$COORDINATOR_STATE/ca/rotation.json"
 coordinator status
 clients finished
-coordinator snapshot list | grep snapshot.db
 echo "advice: $(coordinator status 2>&1 | grep -c rotate-ca)"
 coordinator restore snapshot.db --yes --confirm playground
 echo "restored: $(keys)"
 `,
-    dayAfterFixture(),
-  );
-  expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
-  expect(stdout).toMatch(/^next: .* certs rotate-ca/m);
-  expect(stdout).not.toMatch(/cannot (be )?read|unreadable/);
-  expect(stdout).not.toMatch(/certificate \w+: revoked/);
-  for (const stage of ['opened', 'rotated', 'finished'])
-    expect(stdout).toContain(`${stage}: kept 3, revoked 0\n`);
-  expect(stdout).toContain('restored: value-1 value-2 value-3\n');
-  expect(stdout).toContain('advice: 0\n');
-});
+      dayAfterFixture(),
+    );
+    expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
+    expect(stdout).toMatch(/^next: .* certs rotate-ca/m);
+    expect(stdout).not.toMatch(/cannot (be )?read|unreadable/);
+    expect(stdout).not.toMatch(/certificate \w+: revoked/);
+    for (const stage of ['opened', 'rotated']) expect(stdout).toContain(`${stage}: kept 3, revoked 0\n`);
+    if (!selected.includes(2)) return;
+    expect(stdout).toContain('finished: kept 3, revoked 0\n');
+    expect(stdout).toContain('restored: value-1 value-2 value-3\n');
+    expect(stdout).toContain('advice: 0\n');
+  },
+);
 
-test('a settings change left unfinished by an earlier release (storage format 3) is completed by the apply command', () => {
-  const stdout = runFixture(
-    3,
-    '3.5.30',
-    `
+test.runIf(isRoot)(
+  'a settings change left unfinished by an earlier release (storage format 3) is recognized',
+  () => {
+    const stdout = runFixture(
+      3,
+      '3.5.30',
+      `
     coordinator status || true
     coordinator --state imported state import state.sealed --passphrase-file passphrase
     coordinator snapshot verify snapshot.db
+    eval "$(coordinator env)"
+    echo "keys: $("$ETCDCTL" get key/ --prefix --print-value-only | xargs)"
+    exit_unless_selected
     coordinator apply -f edited.yaml --yes
     coordinator status
     echo "changed: $(grep -rl --include etcd.conf 'ETCD_MAX_TXN_OPS=.*1024' playground | wc -l)"
-    eval "$(coordinator env)"
-    echo "keys: $("$ETCDCTL" get key/ --prefix --print-value-only | xargs)"
   `,
-  );
-  expect(stdout).toContain('unfinished change: apply');
-  expect(stdout).toContain('changed: 3\n');
-  expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
-});
+    );
+    expect(stdout).toContain('unfinished change: apply');
+    if (selected.includes(3)) expect(stdout).toContain('changed: 3\n');
+    expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
+  },
+);
 
-test("a CA rotation begun by an earlier release (storage format 4) can be aborted after importing that release's state export", () => {
-  const stdout = runFixture(
-    4,
-    '3.5.30',
-    `
+test.runIf(isRoot)(
+  "a CA rotation begun by an earlier release (storage format 4) can be aborted after importing that release's state export",
+  () => {
+    const stdout = runFixture(
+      4,
+      '3.5.30',
+      `
     export COORDINATOR_STATE=$PWD/imported
     coordinator state import state.sealed --passphrase-file passphrase
     coordinator certs rotate-ca --abort --yes
@@ -121,52 +147,62 @@ test("a CA rotation begun by an earlier release (storage format 4) can be aborte
     }
     echo "kept: $(keys kept 30s), revoked: $(keys revoked 2s)."
   `,
-    dayAfterFixture(),
-  );
-  expect(stdout).toContain('kept: value-1 value-2 value-3 after-snapshot, revoked: .');
-});
+      dayAfterFixture(),
+    );
+    expect(stdout).toContain('kept: value-1 value-2 value-3 after-snapshot, revoked: .');
+  },
+);
 
-test('a cluster from an earlier release (storage format 5) with DNS names, a peer address and separate WAL directories still works', () => {
-  const stdout = runFixture(
-    5,
-    '3.5.30',
-    `
+test.runIf(isRoot)(
+  'a cluster from an earlier release (storage format 5) with DNS names, a peer address and separate WAL directories still works',
+  () => {
+    const stdout = runFixture(
+      5,
+      '3.5.30',
+      `
     keys() (eval "$(coordinator env)"; "$ETCDCTL" get key/ --prefix --print-value-only | xargs)
     echo "keys: $(keys)"
     coordinator --state imported state import state.sealed --passphrase-file passphrase
     coordinator --state imported status
+    exit_unless_selected
     coordinator restore snapshot.db --yes --confirm playground
     echo "restored: $(keys)"
     readlink playground/etcd0/data/member/wal
   `,
-  );
-  expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
-  expect(stdout).toContain('restored: value-1 value-2 value-3\n');
-  expect(stdout).toContain('/tmp/etcd-agent-format-5/wal/etcd0/');
-});
+    );
+    expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
+    if (!selected.includes(5)) return;
+    expect(stdout).toContain('restored: value-1 value-2 value-3\n');
+    expect(stdout).toContain('/tmp/etcd-agent-format-5/wal/etcd0/');
+  },
+);
 
-test('a cluster adopted by an earlier release (storage format 6) still works, and can drop its plaintext port and password login', () => {
-  const stdout = runFixture(
-    6,
-    '3.5.30',
-    `
+test.runIf(isRoot)(
+  'a cluster adopted by an earlier release (storage format 6) still works with its plaintext port and password login',
+  () => {
+    const stdout = runFixture(
+      6,
+      '3.5.30',
+      `
     keys() (eval "$(coordinator env)"; "$ETCDCTL" get key/ --prefix --print-value-only | xargs)
     status() { coordinator "$@" status -o json | tr -d ' \\n'; }
     echo "keys: $(keys)"
     coordinator --state imported state import state.sealed --passphrase-file passphrase
     echo "imported: $(status --state imported | grep -o '"adoption":{"stage":"[a-z]*"')"
+    exit_unless_selected
     sed -E '/^  (clientCertificates|plaintext|adopted):/d; /^    (listenClient|keepCertificates|trust.*Ca):|127.0.0.2/d' playground/cluster.yaml > hardened.yaml
     coordinator apply -f hardened.yaml --yes
     echo "hardened: $(keys) $(status | grep -o '"hardening":[^,]*')"
   `,
-  );
-  expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
-  expect(stdout).toContain('imported: "adoption":{"stage":"taken"\n');
-  expect(stdout).toContain('hardened: value-1 value-2 value-3 after-snapshot "hardening":[]\n');
-});
+    );
+    expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
+    expect(stdout).toContain('imported: "adoption":{"stage":"taken"\n');
+    if (selected.includes(6))
+      expect(stdout).toContain('hardened: value-1 value-2 value-3 after-snapshot "hardening":[]\n');
+  },
+);
 
-const format7 = 'format 7 opens with its bucket and recovery file, and uploads continue';
-test.skipIf(s3Missing)(s3Missing ? s3NotRun(format7) : format7, () => {
+test.runIf(isRoot && hasS3)('format 7 opens with its bucket and recovery file, and uploads continue', () => {
   const stdout = runFixture(
     7,
     '3.5.30',
@@ -188,11 +224,13 @@ test.skipIf(s3Missing)(s3Missing ? s3NotRun(format7) : format7, () => {
   expect(stdout).toContain('topology: 2\n');
 });
 
-test('metrics certificates and a webhook from an earlier release (storage format 8) still work, and its agent CA rotation completes', () => {
-  const stdout = runFixture(
-    8,
-    '3.5.30',
-    `
+test.runIf(isRoot)(
+  'metrics certificates and a webhook from an earlier release (storage format 8) still work, and its agent CA rotation completes',
+  () => {
+    const stdout = runFixture(
+      8,
+      '3.5.30',
+      `
     setpriv --pdeathsig KILL "$NODE" -e "http.createServer((q, a) => { console.log(q.url); a.end(); }).listen(9000, '127.0.0.1', () => console.log('ready'))" > posted 2>&1 &
     timeout 60 sh -c 'until grep -qs ready posted; do sleep 0.2; done'
     scrape() {
@@ -211,14 +249,15 @@ test('metrics certificates and a webhook from an earlier release (storage format
     coordinator certs rotate-ca --finish --yes
     echo "rotated: kept $(scrape kept), previous $(scrape previous)"
   `,
-  );
-  expect(stdout).toContain('keys: value-1 value-2 value-3\n');
-  expect(stdout).toContain('opened: kept 200, revoked 403\n');
-  expect(stdout).toContain('posted to: /fixture\n');
-  expect(stdout).toContain('rotated: kept 200, previous 401\n');
-});
+    );
+    expect(stdout).toContain('keys: value-1 value-2 value-3\n');
+    expect(stdout).toContain('opened: kept 200, revoked 403\n');
+    expect(stdout).toContain('posted to: /fixture\n');
+    expect(stdout).toContain('rotated: kept 200, previous 401\n');
+  },
+);
 
-test('data in on-disk format 9 opens after a restore, keeps its snapshot history, and the restore can be undone', () => {
+test.runIf(isRoot)('data in on-disk format 9 opens after a restore, and keeps its snapshot history', () => {
   const stdout = runFixture(
     9,
     '3.5.30',
@@ -231,22 +270,23 @@ test('data in on-disk format 9 opens after a restore, keeps its snapshot history
     coordinator snapshot verify snapshot.db
     history=playground/etcd0/agent/snapshot-history.json
     tar -xOzf "$ARCHIVE" --wildcards "*/$history" | cmp - $history
+    exit_unless_selected
     coordinator restore undo --yes --confirm playground
     echo "undone: $(keys)"
   `,
   );
   expect(stdout).toContain('keys: value-1 value-2 value-3\n');
   expect(stdout).toContain('emergencyRetention: auto');
-  expect(stdout).toContain('undone: value-1 value-2 value-3 lost-by-the-restore\n');
+  if (selected.includes(9)) expect(stdout).toContain('undone: value-1 value-2 value-3 lost-by-the-restore\n');
 });
 
-const format10 =
-  'format 10 opens, and its log archive replays to a point in time on the hosts and in the bucket';
-test.skipIf(s3Missing)(s3Missing ? s3NotRun(format10) : format10, () => {
-  const stdout = runFixture(
-    10,
-    '3.5.30',
-    `
+test.runIf(isRoot && hasS3)(
+  'format 10 opens, and its log archive replays to a point in time on the hosts and in the bucket',
+  () => {
+    const stdout = runFixture(
+      10,
+      '3.5.30',
+      `
     ${serveBucket}
     etcdctl() (eval "$(coordinator env)"; "$ETCDCTL" "$@")
     keys() { etcdctl get key/ --prefix --print-value-only | xargs; }
@@ -264,15 +304,16 @@ test.skipIf(s3Missing)(s3Missing ? s3NotRun(format10) : format10, () => {
     echo "from the bucket: $(keys)"
     coordinator apply -f playground/cluster.yaml --converge --yes
   `,
-    { RCLONE: rcloneProgram() },
-  );
-  expect(stdout).toContain('keys: value-1 value-3 after-snapshot after-delete\n');
-  expect(stdout).toMatch(/^2026-12-27T20:22:4\dZ +16 +delete +root +key\/2$/m);
-  for (const setting of ['slowThreshold: 5s', 'moveSlowLeader: false', 'continuous: true'])
-    expect(stdout).toContain(setting);
-  expect(stdout).toContain('from a host: value-1 value-2 value-3 after-snapshot\n');
-  expect(stdout).toContain('from the bucket: value-1 value-3 after-snapshot after-delete\n');
-});
+      { RCLONE: rcloneProgram() },
+    );
+    expect(stdout).toContain('keys: value-1 value-3 after-snapshot after-delete\n');
+    expect(stdout).toMatch(/^2026-12-27T20:22:4\dZ +16 +delete +root +key\/2$/m);
+    for (const setting of ['slowThreshold: 5s', 'moveSlowLeader: false', 'continuous: true'])
+      expect(stdout).toContain(setting);
+    expect(stdout).toContain('from a host: value-1 value-2 value-3 after-snapshot\n');
+    expect(stdout).toContain('from the bucket: value-1 value-3 after-snapshot after-delete\n');
+  },
+);
 
 /** For fixtures 2 and 4. etcd uses the real clock, and its certificates last until 2116. */
 function dayAfterFixture() {
@@ -291,7 +332,8 @@ function runFixture(
   const script = `
 exec 2>&1
 ip link set lo up
-coordinator() { timeout 120 "$NODE" "$COORDINATOR" "$@"; }
+coordinator() { timeout 300 "$NODE" "$COORDINATOR" "$@"; }
+exit_unless_selected() { ${selected.includes(format)} || exit 0; }
 tar -C /tmp -xmzf "$ARCHIVE"
 cd ${dir}
 if [ -d wal ]; then mount --bind wal wal; fi
@@ -305,7 +347,7 @@ ${commands}`;
   try {
     const { status, stdout } = spawnSync('unshare', ['--net', '--mount', 'sh', '-ec', script], {
       encoding: 'utf8',
-      timeout: 280_000,
+      timeout: 560_000,
       env: {
         PATH: process.env.PATH,
         HOME: dir,

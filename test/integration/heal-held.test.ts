@@ -7,6 +7,8 @@ import type { RewrittenFile } from '@etcd-agent/protocol';
 import { beforeAll, expect, test } from 'vitest';
 import { runAnsible } from '../support/ansible.js';
 import { rotatingEtcd, sleep, type TestNode, waitFor } from '../support/index.js';
+import { rotating } from '../support/rotation.js';
+import { needs } from '../tools/needs.js';
 import { eventLines, newestEvent } from '../worlds/loopback/agent-record.js';
 import { wipe } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
@@ -42,6 +44,7 @@ test('a member wiped while healing is paused reports the pause, and rejoins afte
     { repaired: [node!] },
   );
   world.expectRepaired(node!, 'rejoinDataGone', oldId);
+  expect((await world.cluster.must(['events', '-o', 'json'])).stdout).toContain('rejoinDataGone');
 });
 
 test('a member wiped again soon after a repair waits for the minimum repair interval, and is repaired once that is shortened', async () => {
@@ -73,17 +76,24 @@ test("a port conflict is reported with etcd's last log line, and etcd starts onc
   await world.round(async () => {
     const mark = newestEvent(node!);
     const other = createServer((socket) => socket.destroy());
+    // A running agent could restart etcd before the port is taken.
+    node!.pauseAgent();
     await node!.killEtcd();
     other.listen(node!.ports.client, '127.0.0.1');
     await once(other, 'listening');
+    node!.resumeAgent();
     await waitForEvent(node!, mark, /^waiting etcdCrashes .*next start in .*address already in use/);
     // The reason for the newest exit may not have been read yet, but no other line is ever quoted.
-    await waitFor('explain to name the port', async () => {
-      const { stdout } = await world.cluster.must(['explain', node!.name]);
-      expect(stdout).not.toContain('no action needed');
-      expect(stdout).not.toMatch(/last (etcd )?log line(?!.*address already in use)/);
-      return /Likely cause:\n +another program is listening on one of etcd's ports/.test(stdout);
-    });
+    await waitFor(
+      'explain to name the port',
+      async () => {
+        const { stdout } = await world.cluster.must(['explain', node!.name]);
+        expect(stdout).not.toContain('no action needed');
+        expect(stdout).not.toMatch(/last (etcd )?log line(?!.*address already in use)/);
+        return /Likely cause:\n +another program is listening on one of etcd's ports/.test(stdout);
+      },
+      60_000,
+    );
     await new Promise((resolve) => other.close(resolve));
   });
 });
@@ -113,27 +123,29 @@ test('while healing is paused, status reports an externally edited etcd.conf, an
   await cluster.must(['heal', 'resume']);
 });
 
-test('Ansible rewrites etcd.conf twice, and the agent reports and reverts both changes', async () => {
-  const reported = await rewrittenFiles();
-  const node = world.nodes.find(({ name }) => !reported.some((row) => row.node === name))!;
-  const path = join(node.confDir, 'etcd.conf');
-  const own = readFileSync(path, 'utf8');
-  const content = `# Ansible managed\n${own}ETCD_MAX_WALS="7"\n`;
-  for (const task of [
-    { lineinfile: { path, line: 'ETCD_MAX_TXN_OPS="4321"' } },
-    { copy: { dest: path, content } },
-  ]) {
-    expect(await runAnsible(node.dir, [task])).toBe(1);
-    await waitFor('the agent to restore etcd.conf', () => readFileSync(path, 'utf8') === own, 60_000);
-  }
-  const row = (await rewrittenFiles()).find((each) => each.node === node.name);
-  expect(row).toMatchObject({
-    ...{ path, count: 2, settings: ['ETCD_MAX_TXN_OPS', 'ETCD_MAX_WALS'] },
-    ...{ restorePending: false, restartPending: false },
+if (rotating([false, false, true]) && needs('ansible')) {
+  test('Ansible rewrites etcd.conf twice, and the agent reports and reverts both changes', async () => {
+    const reported = await rewrittenFiles();
+    const node = world.nodes.find(({ name }) => !reported.some((row) => row.node === name))!;
+    const path = join(node.confDir, 'etcd.conf');
+    const own = readFileSync(path, 'utf8');
+    const content = `# Ansible managed\n${own}ETCD_MAX_WALS="7"\n`;
+    for (const task of [
+      { lineinfile: { path, line: 'ETCD_MAX_TXN_OPS="4321"' } },
+      { copy: { dest: path, content } },
+    ]) {
+      expect(await runAnsible(node.dir, [task])).toBe(1);
+      await waitFor('the agent to restore etcd.conf', () => readFileSync(path, 'utf8') === own, 60_000);
+    }
+    const row = (await rewrittenFiles()).find((each) => each.node === node.name);
+    expect(row).toMatchObject({
+      ...{ path, count: 2, settings: ['ETCD_MAX_TXN_OPS', 'ETCD_MAX_WALS'] },
+      ...{ restorePending: false, restartPending: false },
+    });
+    expect(readFileSync(row!.copy!, 'utf8')).toBe(content);
+    expect(readdirSync(node.confDir).filter((name) => name.startsWith('etcd.conf'))).toEqual(['etcd.conf']);
   });
-  expect(readFileSync(row!.copy!, 'utf8')).toBe(content);
-  expect(readdirSync(node.confDir).filter((name) => name.startsWith('etcd.conf'))).toEqual(['etcd.conf']);
-});
+}
 
 /** Also checks that `status` exits with code 0. */
 async function rewrittenFiles(): Promise<({ node: string } & RewrittenFile)[]> {
@@ -142,8 +154,10 @@ async function rewrittenFiles(): Promise<({ node: string } & RewrittenFile)[]> {
 
 async function waitForEvent(node: TestNode, mark: number, what: RegExp): Promise<void> {
   await world.withEventsOnFailure(
-    waitFor(`${node.name} to report ${what.source}`, () =>
-      eventLines(node, mark).some((line) => what.test(line)),
+    waitFor(
+      `${node.name} to report ${what.source}`,
+      () => eventLines(node, mark).some((line) => what.test(line)),
+      60_000,
     ),
   );
 }

@@ -34,7 +34,7 @@ test('an isolated leader triggers no action, the majority accepts writes, and th
     await sleep(partitionMs);
     // Two of three are a quorum: they accept writes while the old leader is still isolated.
     await writer.waitForWrites(5);
-    expect(await world.list(others)).toHaveLength(3);
+    expect(await waitFor('a member list', () => world.list(others))).toHaveLength(3);
     partitions.healAll();
   });
   expect(await ids()).toEqual(before);
@@ -69,7 +69,7 @@ test('an isolated, wiped member reports that it waits for quorum, and rejoins af
       );
       await sleep(3_000);
       expect(eventLines(node!, mark).filter((line) => /^decided/.test(line))).toEqual([]);
-      expect((await world.list(others))!.map(({ id }) => id)).toContain(oldId);
+      expect((await waitFor('a member list', () => world.list(others))).map(({ id }) => id)).toContain(oldId);
       partitions.healAll();
     },
     { repaired: [node!] },

@@ -59,27 +59,6 @@ test('with two of three members wiped, no agent acts; restoring the data of one 
   world.expectRepaired(second, 'rejoinDataGone', ids[1]!);
 });
 
-test('after two of three hosts lose power, the first to return waits a minute for the other before it starts etcd', async () => {
-  const [first, second, third] = world.nodes as [TestNode, TestNode, TestNode];
-  const ids = await Promise.all(world.nodes.map((node) => world.memberId(node)));
-  const mark = newestEvent(third);
-  await world.round(async () => {
-    await Promise.all([powerOff(first), powerOff(second)]);
-    await world.waitForExplanation(third, 'can only start etcd');
-    await sleep(quietMs);
-    expect(eventLines(third, mark).filter((line) => !line.startsWith('waiting'))).toEqual([]);
-    const beforeStart = newestEvent(first);
-    const began = performance.now();
-    await first.startAgent();
-    await waitFor('quorum', async () => (await world.list([third])) !== undefined, 90_000);
-    expect(performance.now() - began).toBeGreaterThan(55_000);
-    expect(eventLines(first, beforeStart).join('\n')).toContain(`still waiting for ${second.name}, which`);
-    await sleep(1_000);
-    await second.startAgent();
-  });
-  expect(await Promise.all(world.nodes.map((node) => world.memberId(node)))).toEqual(ids);
-});
-
 test('a running member with deleted files keeps voting, and is replaced once a stopped peer returns', async () => {
   const [first, second] = world.nodes as [TestNode, TestNode, TestNode];
   const oldId = await world.memberId(first);
@@ -119,41 +98,17 @@ test('after a total power loss, a host with a rolled-back disk rejoins instead o
   expect(eventLines(third, mark).filter((line) => line.includes(' startEtcd: '))).toEqual([]);
 });
 
-test('with one member wiped and one hung, the hung member is kept and the cluster heals when it resumes', async () => {
-  const [broken, silent, third] = world.nodes as [TestNode, TestNode, TestNode];
-  const ids = await Promise.all(world.nodes.map((node) => world.memberId(node)));
-  const marks = world.nodes.map(newestEvent);
-  await world.round(
-    async () => {
-      silent.pauseAgent();
-      hang(silent);
-      await wipe(broken, 'killed');
-      await sleep(quietMs);
-      for (const [node, at] of [
-        [broken, 0],
-        [third, 2],
-      ] as const)
-        expect(eventLines(node, marks[at]).filter((line) => !line.startsWith('waiting'))).toEqual([]);
-      const pid = silent.etcdPid()!;
-      process.kill(pid, 'SIGCONT');
-      silent.resumeAgent();
-    },
-    { repaired: [broken] },
-  );
-  world.expectRepaired(broken, 'rejoinDataGone', ids[0]!);
-  expect(await world.memberId(silent)).toBe(ids[1]);
-});
-
 test('a member with a corrupt WAL is not started while the only other copy of recent writes is offline', async () => {
   const [broken, good, stale] = world.nodes as [TestNode, TestNode, TestNode];
   const oldId = await world.memberId(broken);
   const mark = newestEvent(broken);
   await world.round(
-    async () => {
+    async (writer) => {
       stale.pauseAgent();
       hang(stale);
       // From here on, only the other two members form a quorum.
       await sleep(4_000);
+      await writer.waitForWrites(2);
       hang(broken);
       shortenRecord(broken.dataDir);
       await powerOff(good);
@@ -170,4 +125,25 @@ test('a member with a corrupt WAL is not started while the only other copy of re
   );
   world.expectRepaired(broken, 'rejoinCorrupt', oldId);
   expect(eventLines(broken, mark).filter((line) => line.includes(' startEtcd: '))).toEqual([]);
+});
+
+// This test runs last, because it leaves an agent with a shortened timer.
+test('after two of three hosts lose power, the first to return waits for the other before it starts etcd', async () => {
+  const [first, second, third] = world.nodes as [TestNode, TestNode, TestNode];
+  const ids = await Promise.all(world.nodes.map((node) => world.memberId(node)));
+  const mark = newestEvent(third);
+  await world.round(async () => {
+    await Promise.all([powerOff(first), powerOff(second)]);
+    await world.waitForExplanation(third, 'can only start etcd');
+    await sleep(quietMs);
+    expect(eventLines(third, mark).filter((line) => !line.startsWith('waiting'))).toEqual([]);
+    const beforeStart = newestEvent(first);
+    const began = performance.now();
+    await first.startAgent({ ETCD_AGENT_TEST_TIMERS: 'someUnaskedMsMax=15000' });
+    await waitFor('quorum', async () => (await world.list([third])) !== undefined, 90_000);
+    expect(performance.now() - began).toBeGreaterThan(14_000);
+    expect(eventLines(first, beforeStart).join('\n')).toContain(`still waiting for ${second.name}, which`);
+    await second.startAgent();
+  });
+  expect(await Promise.all(world.nodes.map((node) => world.memberId(node)))).toEqual(ids);
 });

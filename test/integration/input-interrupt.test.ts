@@ -10,6 +10,7 @@ import {
   type TestCluster,
   testCluster,
 } from '../support/index.js';
+import { rotatingSample } from '../support/rotation.js';
 
 /** Sends SIGINT at the first matching line. Fails with the program's outcome if it exits before printing that line. */
 async function interruptAt(running: Running, line: RegExp, afterMs = 0): Promise<Outcome> {
@@ -99,21 +100,24 @@ describe('Ctrl-C during a check', () => {
 });
 
 describe('Ctrl-C during init', () => {
-  it.each([0, 20, 60, 150])('after %d ms does not prevent a second init', async (afterMs) => {
-    const cluster = await testCluster({ nodes: 1 });
-    const outcome = await interruptAt(
-      cluster.startCoordinator(['init', '-f', cluster.topologyFile]),
-      /^Create the CAs/,
-      afterMs,
-    );
-    // The command may finish before the signal arrives.
-    if (outcome.code === 0) return;
-    expectInterrupted(outcome);
-    expect(existsSync(join(cluster.stateDir, 'cluster.yaml'))).toBe(false);
-    await cluster.must(['init', '-f', cluster.topologyFile]);
-    expect(readdirSync(join(cluster.stateDir, 'ca'))).toHaveLength(6);
-    await cluster.must(['token', 'etcd0']);
-  });
+  it.each(rotatingSample([0, 20, 60, 150], 4))(
+    'after %d ms does not prevent a second init',
+    async (afterMs) => {
+      const cluster = await testCluster({ nodes: 1 });
+      const outcome = await interruptAt(
+        cluster.startCoordinator(['init', '-f', cluster.topologyFile]),
+        /^Create the CAs/,
+        afterMs,
+      );
+      // The command may finish before the signal arrives.
+      if (outcome.code === 0) return;
+      expectInterrupted(outcome);
+      expect(existsSync(join(cluster.stateDir, 'cluster.yaml'))).toBe(false);
+      await cluster.must(['init', '-f', cluster.topologyFile]);
+      expect(readdirSync(join(cluster.stateDir, 'ca'))).toHaveLength(6);
+      await cluster.must(['token', 'etcd0']);
+    },
+  );
 
   it('is ignored once the state directory is fully written, so init exits 0', async () => {
     const cluster = await testCluster({ nodes: 1 });

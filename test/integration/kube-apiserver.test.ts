@@ -1,11 +1,13 @@
 /** A real kube-apiserver, whose files, restarts and etcd user come only from the steps that the coordinator prints. */
+
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { expectExit, type Outcome, waitFor } from '../support/index.js';
-import { closeWorkspace } from '../support/workspace.js';
+import { rotating } from '../support/rotation.js';
+import { needs } from '../tools/needs.js';
 import { continuous, waitMs } from '../worlds/history/archived-cluster.js';
-import { KubernetesWorld, lifeMsMax, whyUnavailable } from '../worlds/kubernetes/kubernetes-world.js';
+import { KubernetesWorld, lifeMsMax } from '../worlds/kubernetes/kubernetes-world.js';
 
 const createCompanyCa = `
 ca() { openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -addext keyUsage=critical,keyCertSign,cRLSign "$@"; }
@@ -14,16 +16,16 @@ ca -subj '/CN=Company Servers' -days 3650 -keyout issuing-key.pem -out issuing.p
   -addext basicConstraints=critical,CA:true,pathlen:0
 cat issuing.pem root.pem > company.pem`;
 
-const unavailable = whyUnavailable();
-const title = 'kube-apiserver keeps writing and compacting through a CA rotation and auth enable';
+describe.runIf(needs('root', 'kube-apiserver'))('kube-apiserver', { timeout: lifeMsMax }, () => {
+  let world: KubernetesWorld;
 
-if (unavailable !== undefined) test.skip(`${title} (not run here: ${unavailable})`);
-else
-  test(title, { timeout: lifeMsMax }, async ({ onTestFinished }) => {
-    const world = new KubernetesWorld();
-    const { dir } = world;
-    onTestFinished(() => closeWorkspace(dir));
+  beforeAll(async () => {
+    world = new KubernetesWorld();
     await world.start();
+  });
+
+  test('keeps writing and compacting through a CA rotation and auth enable', async () => {
+    const { dir } = world;
     const issued = await world.must('coordinator certs client k8s --for kube-apiserver');
     const flags = issued.stdout.replaceAll('=/etc/', `=${dir}/etc/`).trim().split('\n');
 
@@ -72,46 +74,36 @@ else
     await world.expectWritesAndCompaction();
   });
 
-const undoTitle =
-  "data log finds a namespace's deleted objects after a compaction, and its undo restores them";
+  if (rotating([true, false, false]))
+    test("gets a namespace's deleted objects back after a compaction, through the undo that data log prints", async () => {
+      const { dir } = world;
+      const json = async (script: string) => JSON.parse((await world.must(script)).stdout);
+      const { stdout: topology } = await world.must('coordinator topology');
+      writeFileSync(join(dir, 'cluster.yaml'), topology.replace(/^snapshots:.*\n( .*\n)*/m, '') + continuous);
+      await world.must('coordinator apply -f cluster.yaml --yes');
+      const isArchiving = async () =>
+        (await json('coordinator snapshot list -o json || true')).recoverable.length >= 3;
+      await waitFor('a recovery window on every node', isArchiving, waitMs, 5_000);
 
-if (unavailable !== undefined) test.skip(`${undoTitle} (not run here: ${unavailable})`);
-else
-  test(undoTitle, { timeout: lifeMsMax }, async ({ onTestFinished }) => {
-    const world = new KubernetesWorld();
-    const { dir } = world;
-    onTestFinished(() => closeWorkspace(dir));
-    const json = async (script: string) => JSON.parse((await world.must(script)).stdout);
-    await world.start();
-    const { stdout: topology } = await world.must('coordinator topology');
-    writeFileSync(join(dir, 'cluster.yaml'), topology.replace(/^snapshots:.*\n( .*\n)*/m, '') + continuous);
-    await world.must('coordinator apply -f cluster.yaml --yes');
-    const issued = await world.must('coordinator certs client k8s --for kube-apiserver');
-    const [, from, to] = /copy the files in (\S+) to (\S+)/.exec(issued.stderr)!;
-    cpSync(from!, join(dir, to!), { recursive: true });
-    const isArchiving = async () =>
-      (await json('coordinator snapshot list -o json || true')).recoverable.length >= 3;
-    await waitFor('a recovery window on every node', isArchiving, waitMs, 5_000);
-    await world.restartApiServer(issued.stdout.replaceAll('=/etc/', `=${dir}/etc/`).trim().split('\n'));
-
-    const path = '/api/v1/namespaces/shop/configmaps';
-    const objects = async () => {
-      const items: { metadata: object }[] = (await json(`api ${path} --retry 5`)).items;
-      return items.map((item) => ({ ...item, metadata: { ...item.metadata, resourceVersion: undefined } }));
-    };
-    await world.must(`api /api/v1/namespaces -d '{"metadata":{"name":"shop"}}'
+      const path = '/api/v1/namespaces/shop/configmaps';
+      const objects = async () => {
+        const items: { metadata: object }[] = (await json(`api ${path} --retry 5`)).items;
+        return items.map((item) => ({ ...item, metadata: { ...item.metadata, resourceVersion: undefined } }));
+      };
+      await world.must(`api /api/v1/namespaces -d '{"metadata":{"name":"shop"}}'
       for n in $(seq 8); do api ${path} -d '{"metadata":{"name":"item-'$n'"},"data":{"price":"'$n'"}}'; done`);
-    const before = await objects();
-    expect(before).toHaveLength(8);
-    await world.must(`api ${path} -X DELETE`);
-    await world.expectWritesAndCompaction();
-    expect(await objects()).toEqual([]);
+      const before = await objects();
+      expect(before).toHaveLength(8);
+      await world.must(`api ${path} -X DELETE`);
+      await world.expectWritesAndCompaction();
+      expect(await objects()).toEqual([]);
 
-    const log = await world.must('coordinator data log /registry/configmaps/shop/');
-    expectExit(log, 0, 'to undo the delete of 8 keys');
-    await world.must(
-      `${/^to undo [^:]+: (.* data restore .* --deleted [\d-]+)$/m.exec(log.stderr)![1]} --yes`,
-    );
-    expect(await objects()).toEqual(before);
-    await world.expectWritesAndCompaction();
-  });
+      const log = await world.must('coordinator data log /registry/configmaps/shop/');
+      expectExit(log, 0, 'to undo the delete of 8 keys');
+      await world.must(
+        `${/^to undo [^:]+: (.* data restore .* --deleted [\d-]+)$/m.exec(log.stderr)![1]} --yes`,
+      );
+      expect(await objects()).toEqual(before);
+      await world.expectWritesAndCompaction();
+    });
+});

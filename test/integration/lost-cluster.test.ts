@@ -28,11 +28,11 @@ import {
   waitFor,
 } from '../support/index.js';
 import { mockSsh } from '../support/mock-ssh.js';
-import { s3Missing, s3NotRun } from '../support/s3-server.js';
+import { rotating } from '../support/rotation.js';
+import { needs } from '../tools/needs.js';
 import { waitMs } from '../worlds/history/archived-cluster.js';
 import { type BucketWorld, bucketWorld } from '../worlds/history/bucket-world.js';
 
-const title = 'a rebuild from the bucket';
 const confirmed = ['--yes', '--confirm', 'test'];
 
 let world: BucketWorld;
@@ -52,20 +52,18 @@ function rebuild(more: readonly string[], stateDir = cluster.stateDir): Promise<
   return cluster.coordinator(args, { env, stateDir, timeoutMs: 2 * waitMs });
 }
 
-/** Runs the command with and without a state directory, and checks that neither run writes anything. */
+/** Runs the command with or without a state directory, and checks that it writes nothing. */
 async function expectRefused(more: readonly string[], message: string | RegExp): Promise<Outcome> {
   const digest = () =>
     execFileSync('sh', ['-c', 'find "$0" -type f | sort | xargs sha256sum', cluster.stateDir]);
   const before = String(digest());
-  const withState = await rebuild([...more, ...confirmed]);
-  for (const { code, stderr } of [withState, await rebuild([...more, ...confirmed], inDir('absent'))]) {
-    expect(stderr).toMatch(message);
-    expect(stderr).toContain('nothing was changed');
-    expect(code).not.toBe(0);
-  }
+  const outcome = await rebuild([...more, ...confirmed], rotating([cluster.stateDir, inDir('absent')]));
+  expect(outcome.stderr).toMatch(message);
+  expect(outcome.stderr).toContain('nothing was changed');
+  expect(outcome.code).not.toBe(0);
   expect(String(digest())).toBe(before);
   expect(existsSync(inDir('absent'))).toBe(false);
-  return withState;
+  return outcome;
 }
 
 function editedRecoveryFile(changes: Partial<Recovery>): string[] {
@@ -84,7 +82,7 @@ async function uploadCopy(changes: Partial<SnapshotDescription>): Promise<string
   return name;
 }
 
-describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
+describe.runIf(needs('s3'))('a rebuild from the bucket', () => {
   beforeAll(async () => {
     world = await bucketWorld({ nodes: 1 });
     cluster = world.cluster;

@@ -11,6 +11,7 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
+import { needs } from '../tools/needs.js';
 import { eventLines, repairsOf } from '../worlds/loopback/agent-record.js';
 import { type EtcdCredentials, requestV2 } from '../worlds/loopback/etcd-access.js';
 import { powerOff, wipe } from '../worlds/loopback/faults.js';
@@ -24,6 +25,7 @@ let writer: Writer;
 let connection: string[];
 
 const version = rotatingEtcd('3.5.30');
+const canMountWal = needs('root');
 const hasV2 = version < '3.6';
 
 const path = (...names: string[]) => join(world.cluster.dir, ...names);
@@ -35,8 +37,7 @@ beforeAll(async () => {
       let text = `${readFileSync(cluster.topologyFile, 'utf8')}snapshots: { every: 7h }\n`;
       const options = `initial-election-tick-advance: false${hasV2 ? ', enable-v2: true' : ''}`;
       text = text.replace('etcd: {', `$& options: { ${options} },`);
-      // Only root can mount a WAL disk.
-      if (process.getuid?.() === 0) {
+      if (canMountWal) {
         const { dir, dataDir } = cluster.node('etcd1');
         walDisk = mountSmall(join(dir, 'wal'), '1g', (why) => expect.fail(why));
         text = text.replace(`dataDir: ${dataDir}`, `$&, walDir: ${join(dir, 'wal')}`);
@@ -113,20 +114,20 @@ test('enrolling agents with a new coordinator leaves etcd running, and repairs w
 
   await powerOff(second);
   await second.startAgent();
-  await world.waitUntilHealthy(60_000);
+  await world.waitUntilHealthy(120_000);
 
   await wipe(first, 'killed');
   await world.withEventsOnFailure(
     waitFor(
       'the repair to wait',
       () => eventLines(first).some((line) => line.includes('new coordinator')),
-      60_000,
+      120_000,
     ),
   );
   expect(repairsOf(first)).toEqual([]);
   await reenrol(third);
-  await world.withEventsOnFailure(waitFor('the repair', () => repairsOf(first).length === 1, 90_000));
-  await world.waitUntilHealthy(60_000);
+  await world.withEventsOnFailure(waitFor('the repair', () => repairsOf(first).length === 1, 120_000));
+  await world.waitUntilHealthy(120_000);
 });
 
 test('the previous coordinator cannot reach any agent', async () => {
@@ -147,7 +148,7 @@ test("adopt undo restores a node's previous configuration files after a new coor
   expect(files()).not.toEqual(before);
   await adopt('undo');
   expect(files()).toEqual(before);
-  await world.waitUntilHealthy(60_000);
+  await world.waitUntilHealthy(120_000);
 });
 
 test('a new coordinator that takes over with adopt take and adopt finish keeps the member IDs, settings and certificate revocations', async () => {
@@ -179,8 +180,8 @@ test('a new coordinator that takes over with adopt take and adopt finish keeps t
 
   const node = cluster.node('etcd1');
   await wipe(node, 'killed');
-  await world.withEventsOnFailure(waitFor('the repair', () => repairsOf(node).length === 1, 90_000));
-  await world.waitUntilHealthy(60_000);
+  await world.withEventsOnFailure(waitFor('the repair', () => repairsOf(node).length === 1, 120_000));
+  await world.waitUntilHealthy(120_000);
   for (const { clientURL: endpoint } of nodes) {
     const revoked = await connectEtcd({ endpoint, ...credentialsOf('revoked'), deadlineMs: 2_000 });
     // Without the revocation, etcd would answer and deny the request.

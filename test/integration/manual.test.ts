@@ -51,7 +51,7 @@ const tried = new Set([
   'install --replace-coordinator --package etcd-agent_*.deb',
   'adopt take',
   'adopt finish',
-  // test/hosts/expired-certificates.test.ts.
+  // test/hosts/lost-coordinator.test.ts.
   'apply -f cluster.adopted.yaml --converge',
   'certs client NAME',
   // test/integration/data-restore.test.ts and point-in-time.test.ts.

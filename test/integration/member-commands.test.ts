@@ -45,16 +45,15 @@ test('a dry run prints the plan and changes nothing', async () => {
 test('with one host down, the quorum guard refuses to remove or replace another member', async () => {
   const before = await observeState();
   await powerOff(second!);
-  const commands = ['remove', 'replace'].flatMap((what) => [
-    ['member', what, third!.name, '--dry-run'],
-    ['member', what, third!.name, '--yes'],
-  ]);
-  for (const refused of await Promise.all(commands.map((args) => runJson(args, 6)))) {
+  await waitFor('a quorum of the other members', () => world.list([first!]), 60_000);
+  const commands = ['remove', 'replace'].map((what) => ['member', what, third!.name, '--yes']);
+  for (const args of commands) {
+    const refused = await runJson(args, 6);
     expect(refused).toMatchObject({ outcome: 'refused' });
     expect(refused.guards).toContainEqual(expect.objectContaining({ guard: 'quorum', ok: false }));
   }
   await second!.startAgent();
-  await world.waitUntilHealthy(30_000);
+  await world.waitUntilHealthy(60_000);
   expect(await observeState()).toEqual(before);
 });
 
@@ -70,6 +69,7 @@ test('a replaced member rejoins with a new ID, and its previous data is quaranti
   const newId = await world.memberId(third!);
   expect(replaced).toMatchObject({ outcome: 'healthy', oldMemberId: oldId, newMemberId: newId });
   expect(newId).not.toBe(oldId);
+  expect(JSON.stringify(await runJson(['member', 'list'], 0))).toContain(newId);
   world.expectRepaired(third!, 'replaceMember', oldId);
   expect(world.quarantinesOfLastRepair(third!).flatMap(walsIn)).not.toEqual([]);
   const onTheHost = JSON.parse((await third!.agentCommand(['status', '-o', 'json'])).stdout);
@@ -81,7 +81,7 @@ test('a running member removed with member remove keeps its data and does not re
   const written = await whileWriting('removed/', async () => {
     let mark = newestEvent(third!);
     expect(await removal(third!)).toMatchObject({ outcome: 'removed', memberId: oldId, missed: [] });
-    await world.waitUntilHealthy(30_000, [first!, second!]);
+    await world.waitUntilHealthy(60_000, [first!, second!]);
     await waitForRemovalEvent(third!, oldId, mark);
     // A restarted agent learns of the removal from its stored spec.
     mark = newestEvent(third!);
@@ -211,7 +211,9 @@ async function expectStaysRemoved(node: TestNode): Promise<void> {
   expect(eventLines(node, mark).filter((line) => !line.startsWith('waiting'))).toEqual([]);
   expect(node.etcdPids()).toEqual([]);
   const others = world.nodes.filter((each) => each !== node);
-  expect((await world.list(others))!.flatMap(({ peerURLs }) => peerURLs)).not.toContain(node.peerURL);
+  expect(
+    (await waitFor('a member list', () => world.list(others))).flatMap(({ peerURLs }) => peerURLs),
+  ).not.toContain(node.peerURL);
   expect(quarantinesOn(node)).toEqual(aside);
   expect(walsIn(node.dataDir)).not.toEqual([]);
 }

@@ -3,6 +3,7 @@ import { connectDowngrade, connectEtcd, connectReader, type EtcdAdmin } from '@e
 import { openGrpc, openReconnectingGrpc } from '@etcd-agent/platform';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { BareEtcd, bareTlsFiles, etcdVersions, waitFor, workspace } from '../support/index.js';
+import { needs } from '../tools/needs.js';
 
 test.each(etcdVersions)(
   'the gRPC reader returns the same results as the etcd3 client for etcd %s',
@@ -55,7 +56,7 @@ test.each(etcdVersions)(
   },
 );
 
-test.runIf(etcdVersions.includes('3.7.5'))('a downgrade is reported until it is canceled', async () => {
+test.runIf(needs('etcd 3.7.5'))('a downgrade is reported until it is canceled', async () => {
   const dir = workspace('downgrade');
   const tlsFiles = await bareTlsFiles(`${dir}/tls`);
   const etcd = await BareEtcd.create('etcd0', dir, '3.7.5', tlsFiles);

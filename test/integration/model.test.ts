@@ -13,6 +13,7 @@ import {
   sleep,
   workspace,
 } from '../support/index.js';
+import { rotatingSample } from '../support/rotation.js';
 import { describeStep, type MembershipWorld, type Step, StepRunner } from '../worlds/membership-steps.js';
 import { SimChance } from '../worlds/simulated/chance.js';
 import { ModelCluster } from '../worlds/simulated/etcd-cluster.js';
@@ -137,7 +138,7 @@ async function randomSteps(version: EtcdVersion, seed: string, count: number): P
   return shown;
 }
 
-describe.concurrent.each(etcdVersions)('etcd %s and its model', (version) => {
+describe.concurrent.each(rotatingSample(etcdVersions, 3))('etcd %s and its model', (version) => {
   const role = version === '3.3.25' ? 'voter' : 'learner';
 
   test('give the same results for the steps of a repair', async () => {

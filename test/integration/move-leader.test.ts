@@ -1,7 +1,7 @@
-/** Leadership transfers by an operator while a member has a slow disk. The automatic transfer is disabled. */
+/** Operator commands while a member is slow or hung. Automatic transfers and restarts are disabled. */
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { expectExit, rotatingEtcd, type TestNode, waitFor } from '../support/index.js';
+import { expectExit, kill, rotatingEtcd, sleep, type TestNode, waitFor } from '../support/index.js';
 import { eventLines } from '../worlds/loopback/agent-record.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { skipUnlessPermitted, slowDisk } from '../worlds/loopback/slowness.js';
@@ -19,7 +19,7 @@ describe(`etcd ${version} with the template's timings`, () => {
   beforeAll(async () => {
     world = await HealingWorld.start({
       version,
-      healing: { hang: '1m', slowThreshold: '120ms', moveSlowLeader: 'false' },
+      healing: { hang: '1h', slowThreshold: '120ms', moveSlowLeader: 'false' },
       arrange: (cluster) =>
         cluster.writeTopology(readFileSync(cluster.topologyFile, 'utf8').replace(/^etcd: .*\n/m, '')),
     });
@@ -85,5 +85,32 @@ describe(`etcd ${version} with the template's timings`, () => {
     } finally {
       await undo();
     }
+  });
+
+  test('a hung member is unresponsive since it hung, and healthy since it resumed', async () => {
+    await world.waitUntilHealthy(60_000);
+    const { cluster } = world;
+    const node = (await world.followers())[0]!;
+    const expectAgeSince = async (sinceMs: number) => {
+      const { status } = JSON.parse((await cluster.coordinator(['explain', node.name, '-o', 'json'])).stdout);
+      expect(status.view.etcdForMs).toBeLessThanOrEqual(performance.now() - sinceMs);
+    };
+    await world.waitForExplanation(node, 'etcd state: healthy');
+    // The uptime must clearly exceed the age of each later state.
+    await sleep(3_000);
+
+    const hungMs = performance.now();
+    kill(node.etcdPid()!, 'SIGSTOP');
+    await world.waitForExplanation(node, 'etcd state: unresponsive');
+    await expectAgeSince(hungMs);
+    expect((await cluster.coordinator(['heal', 'status'])).stdout).toContain('unresponsive');
+    const { stdout } = await cluster.coordinator(['status']);
+    expect(stdout).toContain('etcd unresponsive');
+    expect(stdout).not.toContain('starting');
+
+    const resumedMs = performance.now();
+    kill(node.etcdPid()!, 'SIGCONT');
+    await world.waitForExplanation(node, 'etcd state: healthy');
+    await expectAgeSince(resumedMs);
   });
 });

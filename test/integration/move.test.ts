@@ -21,7 +21,7 @@ import { HealingWorld } from '../worlds/loopback/healing-world.js';
 let world: HealingWorld;
 
 beforeAll(async () => {
-  world = await HealingWorld.start({ version: rotatingEtcd('3.5.30') });
+  world = await HealingWorld.start({ healing: { hang: '1m' }, version: rotatingEtcd('3.5.30') });
   return () => world.close();
 });
 
@@ -133,18 +133,15 @@ test('three nodes move to new addresses one at a time, even if apply is killed t
     for (const node of nodes) await listenEverywhere(node);
     cluster.writeTopology(text);
     const killed = cluster.startCoordinator(['apply', '-f', cluster.topologyFile, '--yes']);
-    await waitFor('the first restart', () => /Restart etcd\d: done/.test(killed.stderr()), 60_000, 5).catch(
-      (e) => {
-        throw new Error(killed.stderr() + e.message + world.recentEvents());
-      },
-    );
-    killed.kill('SIGKILL');
-    await killed.ended;
+    killed.onLine((line) => {
+      if (/^Restart etcd\d: done/.test(line)) killed.kill('SIGKILL');
+    });
+    expect((await killed.ended).stderr).toMatch(/Restart etcd\d: done/);
     const secondRun = cluster.startCoordinator(['apply', '-f', cluster.topologyFile, '--yes']);
     const hasTurn = (node: TestNode) =>
       secondRun.stderr().includes(`Restart ${node.name} ...`) &&
       node.confValue('ETCD_LISTEN_PEER_URLS')!.includes(newAddresses.get(node)!);
-    await waitFor("the next member's turn", () => nodes.some(hasTurn), 60_000, 1);
+    await waitFor("the next member's turn", () => nodes.some(hasTurn), 120_000, 5);
     secondRun.kill('SIGKILL');
     await secondRun.ended;
     // The agent may have received the restart request already.

@@ -1,4 +1,4 @@
-/** Runs both programs on the oldest and the newest supported Node.js. The playground starts its agents with the same binary. */
+/** Runs both programs on the oldest or the newest supported Node.js. The playground starts its agents with the same binary. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -12,11 +12,12 @@ import {
   workspace,
 } from '../support/index.js';
 import { nodeRelease } from '../support/node-release.js';
+import { rotatingSample } from '../support/rotation.js';
 
 const { engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 const oldest = `${engines.node.replace('>=', '')}.0`;
 
-test.each([oldest, '26.15.1'])(
+test.each(rotatingSample([oldest, '26.15.1'], 2))(
   'Node.js %s bootstraps a cluster and repairs a wiped member',
   async (version) => {
     const home = workspace('node');

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { connectEtcd } from '@etcd-agent/etcd';
 import { beforeAll, expect, test } from 'vitest';
 import { expectExit, type TestCluster, testCluster, waitFor } from '../support/index.js';
+import { rotating } from '../support/rotation.js';
 import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
 
 type Node = TestCluster['nodes'][number];
@@ -56,7 +57,7 @@ test('during the alarm, neither automatic maintenance nor coordinator defrag res
   const isDefragmented = (node: Node) => /"method":"o(n|ff)line"/.test(eventsOf(node));
   await waitFor('automatic defragmentation', () => cluster.nodes.some(isDefragmented), waitMs, 200);
   expect(cluster.etcdPids()).toEqual(pids);
-}, 300_000);
+});
 
 /** Leaves the key on the last member only, and waits until every agent has reported that. */
 async function diverge(): Promise<void> {
@@ -88,10 +89,12 @@ test('after a restart, a forbidden delete is reported, and the correct member is
   await cluster.must(['member', 'replace', 'etcd2', '--yes']);
   await waitUntilResolved();
   expect(await hasKey(cluster.nodes[2]!)).toBe(false);
-}, 300_000);
+});
 
-test("with a larger quota, the correct member's snapshot brings the key back on every member", async () => {
-  await cluster.must(['quota', 'set', '64MiB', '--yes']);
-  await cluster.must(['restore', join(cluster.dir, 'correct.db'), '--yes', '--confirm', cluster.name]);
-  expect(await Promise.all(cluster.nodes.map(hasKey))).toEqual([true, true, true]);
-}, 300_000);
+if (rotating([false, false, true, false])) {
+  test("with a larger quota, the correct member's snapshot brings the key back on every member", async () => {
+    await cluster.must(['quota', 'set', '64MiB', '--yes']);
+    await cluster.must(['restore', join(cluster.dir, 'correct.db'), '--yes', '--confirm', cluster.name]);
+    expect(await Promise.all(cluster.nodes.map(hasKey))).toEqual([true, true, true]);
+  });
+}

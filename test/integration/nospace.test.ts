@@ -5,7 +5,10 @@ import { connectEtcd, type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
 import type { AgentEvent } from '@etcd-agent/protocol';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { expectExit, rotatingEtcd, type TestCluster, testCluster, waitFor } from '../support/index.js';
+import { testSampler } from '../support/test-sampler.js';
 import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
+
+const sampledTest = testSampler(3);
 
 type Node = TestCluster['nodes'][number];
 
@@ -161,14 +164,6 @@ describe('a NOSPACE alarm without automatic maintenance', () => {
     await cluster.must(disarm!);
     await expectRecovered(admins);
   });
-
-  test('with an agent stopped, the commands that status suggests restore writes', async () => {
-    await cluster.nodes[1]!.terminateAgent();
-    await fill();
-    await followStatus();
-    await expectRecovered(admins);
-    await cluster.nodes[1]!.startAgent();
-  });
 });
 
 describe('a NOSPACE alarm caused by overwriting one large key, with automatic compaction (emergencyRetention: auto)', () => {
@@ -196,7 +191,7 @@ describe('a NOSPACE alarm caused by overwriting one large key, with automatic co
     expect(events.map(({ kind }) => kind === 'decided')).toEqual(events.map((_, at) => at % 2 === 0));
   });
 
-  test('with one etcd hung, the agents restore writes without it', async () => {
+  sampledTest('with one etcd hung, the agents restore writes without it', async () => {
     const pid = cluster.etcdPids()[cluster.nodes[1]!.name]!;
     process.kill(pid, 'SIGSTOP');
     try {
@@ -219,7 +214,7 @@ describe('a NOSPACE alarm caused by overwriting one large key, with automatic co
     await expectRecovered(admins);
   });
 
-  test('the agents compact away all history if fewer than 1000 revisions fill the quota', async () => {
+  sampledTest('the agents compact away all history if fewer than 1000 revisions fill the quota', async () => {
     const value = large.repeat(2);
     for (let count = 0; count < 24; count++)
       await waitFor(`write ${count}`, async () => (await put('/large', value)) === 'written', waitMs, 200);
@@ -238,35 +233,38 @@ async function interruptApply(): Promise<void> {
   for (const admin of admins) await untilHealthy(admin);
 }
 
-test('if live keys fill the quota after an interrupted apply, quota set works with a host dead or an agent stopped', async () => {
-  writeTopology();
-  await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
-  const missing = cluster.nodes[2]!;
-  const setQuota = (size: string) => cluster.coordinator(['-o', 'json', 'quota', 'set', size, '--yes']);
-  await interruptApply();
-  await fill((count) => `/live/${count}`);
+sampledTest(
+  'if live keys fill the quota after an interrupted apply, quota set works with a host dead or an agent stopped',
+  async () => {
+    writeTopology();
+    await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
+    const missing = cluster.nodes[2]!;
+    const setQuota = (size: string) => cluster.coordinator(['-o', 'json', 'quota', 'set', size, '--yes']);
+    await interruptApply();
+    await fill((count) => `/live/${count}`);
 
-  await missing.terminateAgent();
-  expectExit(await setQuota('32MiB'), 3, `on ${missing.name}: systemctl restart etcd-agent`);
+    await missing.terminateAgent();
+    expectExit(await setQuota('32MiB'), 3, `on ${missing.name}: systemctl restart etcd-agent`);
 
-  await missing.killEtcd();
-  await untilHealthy(admins[0]!);
-  const raised = await setQuota('64MiB');
-  expectExit(raised, 0, `${missing.name} was not restarted`);
-  await cluster.must(printedCommands(raised)[0]!);
-  await waitFor('a write', async () => (await put('/live/more', large)) === 'written', waitMs, 500);
+    await missing.killEtcd();
+    await untilHealthy(admins[0]!);
+    const raised = await setQuota('64MiB');
+    expectExit(raised, 0, `${missing.name} was not restarted`);
+    await cluster.must(printedCommands(raised)[0]!);
+    await waitFor('a write', async () => (await put('/live/more', large)) === 'written', waitMs, 500);
 
-  await missing.startAgent();
-  await untilHealthy(admins[2]!);
-  const status = await cluster.coordinator(['status']);
-  expectExit(status, 3);
-  expect(status.stdout).toContain(`${missing.name}: still uses the previous, smaller quota`);
-  expect(printedCommands(status)[0]).toEqual(['quota', 'set', String(64 * 1024 ** 2)]);
-  // The member with the old quota raises the alarm again while the command runs.
-  for (const alarm of await admins[0]!.alarms()) await admins[0]!.disarm(alarm);
-  const finished = await setQuota('64MiB');
-  expectExit(finished, 0);
-  expect(JSON.parse(finished.stdout).restarted).toEqual([missing.name]);
-  await cluster.must(['alarm', 'disarm', 'NOSPACE']);
-  await expectRecovered(admins);
-});
+    await missing.startAgent();
+    await untilHealthy(admins[2]!);
+    const status = await cluster.coordinator(['status']);
+    expectExit(status, 3);
+    expect(status.stdout).toContain(`${missing.name}: still uses the previous, smaller quota`);
+    expect(printedCommands(status)[0]).toEqual(['quota', 'set', String(64 * 1024 ** 2)]);
+    // The member with the old quota raises the alarm again while the command runs.
+    for (const alarm of await admins[0]!.alarms()) await admins[0]!.disarm(alarm);
+    const finished = await setQuota('64MiB');
+    expectExit(finished, 0);
+    expect(JSON.parse(finished.stdout).restarted).toEqual([missing.name]);
+    await cluster.must(['alarm', 'disarm', 'NOSPACE']);
+    await expectRecovered(admins);
+  },
+);

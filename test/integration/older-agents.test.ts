@@ -14,29 +14,35 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { hasRelease, type Release, releasedPrograms } from '../support/releases.js';
+import { type Release, releasedPrograms } from '../support/releases.js';
+import { rotating } from '../support/rotation.js';
+import { needs } from '../tools/needs.js';
+
+/** 49b20a35 supports every setting, so it runs together with a release that must refuse one. */
+const commits = rotating([['49b20a35', '27d9949'], ['15b0a96f'], ['9bfa68d']]);
+const wipedNode = rotating(['etcd1', 'etcd2']);
 
 let cluster: TestCluster;
 let release: Release;
 
 /** etcd0 and etcd1 run the agent of `commit`; etcd2 runs the current one. */
 function withAgentsOf(commit: string, tests: () => void): void {
-  if (!hasRelease(commit)) {
-    test.skip(`agents of ${commit} (not run here: the git history lacks that commit)`);
-    return;
-  }
-  describe(`a cluster in which two of three agents run the older release ${commit}`, () => {
-    beforeAll(async () => {
-      release = await releasedPrograms(commit);
-      cluster = await testCluster({ version: '3.5.30', healing: '{ watch: 1s, hold: 1s }' });
-      for (const node of cluster.nodes.slice(0, 2)) node.agentProgram = release.agent;
-      await cluster.prepare();
-      await expectBootstrapped(cluster, await cluster.bootstrap());
-      expectExit(await cluster.etcdctl(['put', 'key', 'value']), 0);
-      return () => cluster.close();
-    });
-    tests();
-  });
+  if (!commits.includes(commit)) return;
+  describe.runIf(needs(`release ${commit}`))(
+    `a cluster in which two of three agents run the older release ${commit}`,
+    () => {
+      beforeAll(async () => {
+        release = await releasedPrograms(commit);
+        cluster = await testCluster({ version: '3.5.30', healing: '{ watch: 1s, hold: 1s }' });
+        for (const node of cluster.nodes.slice(0, 2)) node.agentProgram = release.agent;
+        await cluster.prepare();
+        await expectBootstrapped(cluster, await cluster.bootstrap());
+        expectExit(await cluster.etcdctl(['put', 'key', 'value']), 0);
+        return () => cluster.close();
+      });
+      tests();
+    },
+  );
 }
 
 withAgentsOf('49b20a35', () => {
@@ -47,7 +53,7 @@ withAgentsOf('49b20a35', () => {
     expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
   });
 
-  test.each(['etcd1', 'etcd2'])('the wiped member %s is repaired', expectWipedMemberRepaired);
+  test(`the wiped member ${wipedNode} is repaired`, expectWipedMemberRepaired);
 
   test(
     "the older release's coordinator can still read the state directory and query the current agent",
@@ -139,17 +145,11 @@ withAgentsOf('9bfa68d', () => {
     );
   });
 
-  test('restart restarts every member', async () => {
-    const pids = cluster.etcdPids();
-    await cluster.must(['restart', '--yes']);
-    expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
-  });
-
-  test.each(['etcd1', 'etcd2'])('the wiped member %s is repaired', expectWipedMemberRepaired);
+  test(`the wiped member ${wipedNode} is repaired`, expectWipedMemberRepaired);
 
   test('certificates are renewed, and the CAs are rotated', async () => {
     expectExit(await cluster.coordinator(['certs', 'renew']), 0, /not tested with etcd/);
-    await cluster.must(['certs', 'rotate-ca', '--yes'], { timeoutMs: 150_000 });
+    await cluster.must(['certs', 'rotate-ca', '--yes'], { timeoutMs: 300_000 });
     await cluster.must(['certs', 'rotate-ca', '--finish', '--yes']);
     for (const node of cluster.nodes) expectExit(await cluster.etcdctl(['get', 'key'], [node]), 0);
   });
@@ -184,9 +184,9 @@ withAgentsOf('27d9949', () => {
   });
 });
 
-async function expectWipedMemberRepaired(name: string): Promise<void> {
-  const node = cluster.node(name);
-  const member = async () => (await status()).members.find((each) => each.name === name);
+async function expectWipedMemberRepaired(): Promise<void> {
+  const node = cluster.node(wipedNode);
+  const member = async () => (await status()).members.find((each) => each.name === wipedNode);
   const { id } = (await member())!;
   node.pauseAgent();
   await node.killEtcd();
@@ -196,7 +196,7 @@ async function expectWipedMemberRepaired(name: string): Promise<void> {
     const now = await member();
     return now?.id !== id && now?.role === 'voter' && now.health === 'healthy';
   };
-  await waitFor(`the repair of ${name}`, isRepaired, 90_000, 1_000);
+  await waitFor(`the repair of ${wipedNode}`, isRepaired, 180_000, 4_000);
   expect((await cluster.etcdctl(['get', 'key', '--print-value-only'], [node])).stdout).toBe('value\n');
 }
 

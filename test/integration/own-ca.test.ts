@@ -1,6 +1,7 @@
 /**
  * Certificates issued by a company CA: with its private key, through a signer program, or by manually signed requests.
  */
+
 import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createAuthority, crossCertify, readCertificate, splitCertificates } from '@etcd-agent/pki';
@@ -14,6 +15,7 @@ import {
   type TestCluster,
   workspace,
 } from '../support/index.js';
+import { accessOf, type ClientFiles, issueClient } from '../worlds/loopback/client-access.js';
 
 /** A company's PKI files: a root and an intermediate signing CA. */
 interface Company {
@@ -52,6 +54,7 @@ beforeAll(async () => {
     key: file('issuing-key.pem', issuing!.key),
     sign: '',
   };
+  file('root.pem', company.root);
   file('issuing.pem', issuingCertificate!);
   file('chain-2.pem', next! + root!.certificate);
   file('issuing-2-key.pem', later!.key);
@@ -78,25 +81,12 @@ const pki = (how: string, more = '') =>
   `{ key: { algo: ecdsa, size: 256 }, etcdCa: { cert: ${company.chain}, ${how} }${more} }`;
 
 const cluster = (context: TestContext, how: string, more = '') =>
-  clusterOf(context, { version: rotatingEtcd('3.5.30'), pki: pki(how, more) });
+  clusterOf(context, { nodes: 1, version: rotatingEtcd('3.5.30'), pki: pki(how, more) });
 
 /** Connects as a client that trusts only the company root, like the company's other applications. */
-async function isAccepted({ nodes, binaries, stateDir }: TestCluster, files: string): Promise<boolean> {
-  const root = join(company.dir, 'root.pem');
-  writeFileSync(root, company.root);
-  const env = {
-    ...{ ETCDCTL_API: '3', ETCDCTL_CACERT: root, ETCDCTL_ENDPOINTS: nodes[0]!.clientURL },
-    ETCDCTL_CERT: join(files, 'client.pem'),
-    ETCDCTL_KEY: join(files, 'client-key.pem'),
-  };
-  expect(stateDir).not.toBe(files);
-  return (await runProgram(binaries.etcdctl, ['get', 'x', '--command-timeout=3s'], { env })).code === 0;
-}
-
-async function client(made: TestCluster, name: string): Promise<string> {
-  const files = join(made.dir, name);
-  await made.must(['certs', 'client', name, '--out', files]);
-  return files;
+async function isAccepted(made: TestCluster, files: ClientFiles): Promise<boolean> {
+  const [access] = await accessOf(made, { ...files, ETCDCTL_CACERT: join(company.dir, 'root.pem') });
+  return access === 'ok';
 }
 
 const serverOf = ({ nodes }: TestCluster) => readFileSync(join(nodes[0]!.confDir, 'etcd.pem'), 'utf8');
@@ -106,7 +96,7 @@ test('an intermediate CA issues the certificates, and clients that trust the roo
   await made.prepare();
   expectExit(await made.bootstrap(), 0);
   expect(readCertificate(serverOf(made)).issuerCN).toBe('Company Servers');
-  const app = await client(made, 'app');
+  const app = await issueClient(made, 'app');
   expect(await isAccepted(made, app)).toBe(true);
   // Switching to another intermediate under the same root needs no restart.
   const pids = made.etcdPids();
@@ -149,7 +139,7 @@ test('a signer program signs every certificate, and invalid output from it is re
   }
   write(good);
   expectExit(await made.bootstrap(), 0);
-  expect(await isAccepted(made, await client(made, 'app'))).toBe(true);
+  expect(await isAccepted(made, await issueClient(made, 'app'))).toBe(true);
   const before = serverOf(made);
   expectExit(await made.coordinator(['certs', 'renew']), 0);
   expect(serverOf(made)).not.toBe(before);
@@ -171,7 +161,7 @@ test('bootstrap writes CSRs to a directory and resumes after they are manually s
   await made.prepare();
   const waits = await made.bootstrap();
   expect(waits.code, describeOutcome(waits)).toBe(6);
-  expect(waits.stderr).toContain('7 certificate requests');
+  expect(waits.stderr).toContain('3 certificate requests');
   const signAll = async () => {
     for (const name of readdirSync(requests).filter((each) => each.endsWith('.csr'))) {
       const request = readFileSync(join(requests, name), 'utf8');
@@ -184,8 +174,7 @@ test('bootstrap writes CSRs to a directory and resumes after they are manually s
   const app = join(made.dir, 'app');
   expect((await made.coordinator(['certs', 'client', 'app', '--out', app])).code).toBe(6);
   await signAll();
-  expectExit(await made.coordinator(['certs', 'client', 'app', '--out', app]), 0);
-  expect(await isAccepted(made, app)).toBe(true);
+  expect(await isAccepted(made, await issueClient(made, 'app'))).toBe(true);
   // A new DNS name requires a new CSR for the same key.
   const { stdout } = await made.must(['topology']);
   made.writeTopology(stdout.replace('name: etcd0,', 'name: etcd0, dns: [db0.example.org],'));
@@ -197,10 +186,10 @@ test('bootstrap writes CSRs to a directory and resumes after they are manually s
 });
 
 test('a running cluster rotates to a company CA and back, and its clients keep working', async (context) => {
-  const made = await clusterOf(context, { version: rotatingEtcd('3.5.30') });
+  const made = await clusterOf(context, { nodes: 1, version: rotatingEtcd('3.5.30') });
   await made.prepare();
   expectExit(await made.bootstrap(), 0);
-  const app = await client(made, 'app');
+  const app = await issueClient(made, 'app');
   const { stdout } = await made.must(['topology']);
   made.writeTopology(stdout.replace(/^pki: .*$/m, `pki: ${pki(`key: ${company.key}`)}`));
   const applied = await made.coordinator(['apply', '-f', made.topologyFile]);
@@ -211,15 +200,8 @@ test('a running cluster rotates to a company CA and back, and its clients keep w
   expect(
     splitCertificates(readFileSync(join(made.nodes[0]!.confDir, 'etcd-root-ca.pem'), 'utf8')),
   ).toHaveLength(2);
-  const variables = await made.etcdctlVariables();
-  const env = {
-    ...variables,
-    ETCDCTL_CACERT: join(app, 'ca.pem'),
-    ETCDCTL_CERT: join(app, 'client.pem'),
-    ETCDCTL_KEY: join(app, 'client-key.pem'),
-  };
-  expectExit(await runProgram(made.binaries.etcdctl, ['get', 'x'], { env }), 0);
-  expect(await isAccepted(made, await client(made, 'app'))).toBe(true);
+  expect(await accessOf(made, app)).toEqual(['ok']);
+  expect(await isAccepted(made, await issueClient(made, 'app'))).toBe(true);
   expectExit(await made.coordinator(['certs', 'rotate-ca', '--finish', '--yes']), 0);
   expectExit(await made.coordinator(['restart', '--pending', '--yes'], { timeoutMs: 120_000 }), 0);
   expect(await isAccepted(made, app)).toBe(true);
@@ -256,4 +238,69 @@ test('init refuses a chain without its root, a chain in the wrong order and a mi
   const wrongKey = await init();
   expect(wrongKey.code, describeOutcome(wrongKey)).toBe(2);
   expect(wrongKey.stderr).toContain('does not match the first certificate');
+});
+
+/** An Ed25519 root and a P-521 intermediate, in DER. */
+const createCa = `
+cd "$0"
+printf '[req]\\ndistinguished_name=req\\n' > openssl.cnf
+ca() { openssl req -x509 -nodes -days 365 -config openssl.cnf -addext basicConstraints=critical,CA:TRUE -addext keyUsage=critical,keyCertSign,cRLSign "$@"; }
+ca -subj /CN=Root -newkey ed25519 -keyout root.key -out root.pem
+ca -subj /CN=Issuing -newkey ec -pkeyopt ec_paramgen_curve:P-521 -keyout ca.key -out ca.pem -CA root.pem -CAkey root.key
+for name in ca root; do openssl x509 -in $name.pem -outform DER; done > chain.der
+openssl pkey -in ca.key -outform DER -out key.der
+`;
+
+test('server certificates without localhost and the node name work for etcdctl and the JSON gateway, with a DER-encoded CA', async (context) => {
+  const cluster = await clusterOf(context, {
+    version: rotatingEtcd('3.5.30'),
+    nodes: 1,
+    address: '127.0.0.2',
+  });
+  const node = cluster.node('etcd0');
+  const file = (name: string) => join(cluster.dir, name);
+  const writePki = (more: string) =>
+    cluster.writeTopology(
+      cluster.topologyText(
+        `{ key: { algo: ecdsa, size: 256 }, etcdCa: { cert: chain.der, key: ${file('key.der')} }${more} }`,
+      ),
+    );
+  const hosts = () => {
+    const { dns, ips } = readCertificate(readFileSync(join(node.confDir, 'etcd.pem'), 'utf8'));
+    return [...dns, ...ips];
+  };
+  expectExit(await runProgram('sh', ['-ec', createCa, cluster.dir]), 0);
+  writePki('');
+  await cluster.prepare();
+  expectExit(await cluster.bootstrap(), 0);
+
+  writePki(', defaultHosts: []');
+  expect((await cluster.must(['apply', '-f', cluster.topologyFile, '--yes'])).stderr).toContain(
+    'certs renew',
+  );
+  expect(hosts()).toEqual(['etcd0', 'localhost', '127.0.0.2', '127.0.0.1']);
+  await cluster.must(['certs', 'renew']);
+  expect(hosts()).toEqual(['127.0.0.2']);
+  // The gateway connects to etcd at startup.
+  await cluster.must(['restart', 'etcd0', '--yes']);
+
+  await cluster.must(['certs', 'client', 'app', '--out', file('app')]);
+  const api = rotatingEtcd('3.5.30').startsWith('3.3.') ? 'v3beta' : 'v3';
+  const put = () =>
+    runProgram('curl', [
+      ...['-fsS', '--noproxy', '*', '--cacert', file('root.pem')],
+      ...['--cert', file('app/client.pem'), '--key', file('app/client-key.pem')],
+      ...[
+        '-d',
+        JSON.stringify({ key: btoa('k'), value: btoa('from curl') }),
+        `${node.clientURL}/${api}/kv/put`,
+      ],
+    ]);
+  expectExit(await put(), 0);
+  expect((await cluster.etcdctl(['get', 'k'])).stdout).toContain('from curl');
+
+  await cluster.must(['certs', 'revoke', 'app', '--yes']);
+  expect((await put()).code).not.toBe(0);
+  await cluster.must(['snapshot', 'save', file('backup.db')]);
+  await cluster.must(['status']);
 });

@@ -3,12 +3,9 @@ import { type LiveDocument, uiServer } from '@etcd-agent/coordinator';
 import axe from 'axe-core';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { needs } from '../tools/needs.js';
 import { desktop, launchBrowser, openPage } from '../worlds/browser/browser.js';
-import { browserUnavailable } from '../worlds/browser/chromium.js';
 import { markup, samples } from '../worlds/browser/samples.js';
-
-const unavailable = browserUnavailable();
-if (unavailable !== undefined) test.skip(`the page with samples (not run here: ${unavailable})`);
 
 type Name = keyof typeof samples;
 const names = Object.keys(samples) as Name[];
@@ -50,7 +47,7 @@ function overflowing(page: Page, selector: string, side: 'Width' | 'Height'): Pr
     .map((each) => each.closest('[id]')?.id ?? each.tagName)`);
 }
 
-describe.runIf(unavailable === undefined)('the web status page with sample cluster states', () => {
+describe.runIf(needs('chromium'))('the web status page with sample cluster states', () => {
   beforeAll(async () => {
     browser = await launchBrowser();
     return () => browser.close();
@@ -79,6 +76,10 @@ describe.runIf(unavailable === undefined)('the web status page with sample clust
     expect(await counts('.node', '.leader', '.learner', '.oneWay', '.side')).toEqual([5, 1, 1, 2, 0]);
     await show('nineSplit');
     expect(await counts('.node', '.edge', '.down', '.side')).toEqual([9, 36, 20, 2]);
+  });
+
+  test('shows HTML in cluster data as plain text, and loads nothing from other sites', async () => {
+    const { page, show } = await open();
     await show('longText');
     expect(await page.textContent('#timeline')).toContain(markup);
     expect(await page.locator('main img, main script, #injected').count()).toBe(0);

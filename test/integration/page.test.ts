@@ -2,15 +2,12 @@
 import type { Page } from 'playwright-core';
 import { afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { describeOutcome, type Running, type TestNode, waitFor } from '../support/index.js';
+import { needs } from '../tools/needs.js';
 import { launchBrowser, openPage } from '../worlds/browser/browser.js';
-import { browserUnavailable } from '../worlds/browser/chromium.js';
 import { markup } from '../worlds/browser/samples.js';
 import { powerOff, wipe } from '../worlds/loopback/faults.js';
 import type { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { Partitions } from '../worlds/loopback/partitions.js';
-
-const unavailable = browserUnavailable();
-if (unavailable !== undefined) test.skip(`the page with a real cluster (not run here: ${unavailable})`);
 
 let partitions: Partitions;
 let world: HealingWorld;
@@ -36,7 +33,7 @@ async function showsHealthy(): Promise<void> {
   await shows('.drawing:not(:has(.side, .edge:not(.up), .node:not(.good))):has(.node.leader)');
 }
 
-describe.runIf(unavailable === undefined)('the web status page with a real cluster', () => {
+describe.runIf(needs('chromium'))('the web status page with a real cluster', () => {
   beforeAll(async () => {
     partitions = await Partitions.start();
     world = partitions.world;

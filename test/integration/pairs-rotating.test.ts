@@ -1,22 +1,22 @@
-/** Each rotation runs a twelfth of the generated fault pairs. pairs.test.ts runs four of them in every rotation. */
+/** Each rotation runs a few of the generated fault pairs. `npm run test:pairs` runs all of them. */
 import { expect, test } from 'vitest';
 import { describeOutcome, root, runProgram } from '../support/index.js';
 import { rotatingSample, rotations } from '../support/rotation.js';
+import { needs } from '../tools/needs.js';
 import { pairs } from '../worlds/pairs/tables.js';
 
+/** Two pairs in five. An odd stride includes every condition and missing part. */
+const sampled = pairs.filter((_, index) => index % 5 === 0 || index % 5 === 2);
+
 // The command runs a DNS outage in a private mount namespace, which a Vitest worker cannot enter.
-test.for(rotatingSample(pairs, rotations).map((pair) => [pair.name, pair] as const))(
-  'the agents, or the commands that the CLI suggests, recover the cluster from two simultaneous faults: %s',
-  async ([name, { condition }], { skip }) => {
-    skip(
-      ['full-disk', 'dns-outage', 'slow-leader'].includes(condition) && process.getuid?.() !== 0,
-      'requires root',
-    );
+for (const { name, condition } of rotatingSample(sampled, rotations)) {
+  if (['full-disk', 'dns-outage', 'slow-leader'].includes(condition) && !needs('root')) continue;
+  test(`the agents, or the commands that the CLI suggests, recover the cluster from two simultaneous faults: ${name}`, async () => {
     const outcome = await runProgram(process.execPath, [`${root}/test/dist/worlds/pairs/main.js`, name], {
       env: process.env as Record<string, string>,
       timeoutMs: 590_000,
     });
     expect(outcome.code, describeOutcome(outcome)).toBe(0);
     expect(outcome.stdout).toContain(`passed ${name} `);
-  },
-);
+  });
+}

@@ -1,17 +1,20 @@
 /** Changes to a cluster whose agents and coordinator log in with a password: `auth enable`, a new node and `upgrade`. */
 
 import { execFileSync } from 'node:child_process';
+import { existsSync, lstatSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   type EtcdVersion,
-  etcdArchive,
-  etcdVersions,
+  etcdctlTimeouts,
   expectExit,
+  runProgram,
   type TestCluster,
   testCluster,
 } from '../support/index.js';
 import { rotating } from '../support/rotation.js';
+import { needs } from '../tools/needs.js';
+import { installBinaries } from '../worlds/loopback/upgrades.js';
 
 type Variant = readonly [mode: 'require' | 'ignore', from: EtcdVersion, to: EtcdVersion];
 const all: readonly Variant[] = [
@@ -19,89 +22,114 @@ const all: readonly Variant[] = [
   ['require', '3.3.25', '3.4.23'],
   ['require', '3.6.18', '3.7.5'],
 ];
-const variants = [rotating(all)].filter(
-  ([, from, to]) => etcdVersions.includes(from) && etcdVersions.includes(to),
-);
+const [mode, from, to] = rotating(all);
 
-describe.each(variants)('clientCertificates: %s, from etcd %s to %s', (mode, from, to) => {
-  let cluster: TestCluster;
-  const run = (...args: string[]) => cluster.coordinator(args, { timeoutMs: 300_000 });
-  const json = async (...args: string[]) => JSON.parse((await run(...args, '-o', 'json')).stdout);
-  const asApp = (...args: string[]) =>
-    cluster.etcdctl(['--user', 'app:secret', ...args], [cluster.nodes[0]!]);
+describe.runIf(needs(`etcd ${from}`, `etcd ${to}`))(
+  `clientCertificates: ${mode}, from etcd ${from} to ${to}`,
+  () => {
+    let cluster: TestCluster;
+    const run = (...args: string[]) => cluster.coordinator(args, { timeoutMs: 300_000 });
+    const json = async (...args: string[]) => JSON.parse((await run(...args, '-o', 'json')).stdout);
+    const asApp = (...args: string[]) =>
+      cluster.etcdctl(['--user', 'app:secret', ...args], [cluster.nodes[0]!]);
+    const loginFile = () => join(cluster.stateDir, 'admin', 'etcd-login');
 
-  function writeTopology(version: EtcdVersion): void {
-    const { file, sha256 } = etcdArchive(cluster.dir, version);
-    const keys = `clientCertificates: ${mode}, install: { from: file, file: "${file}", sha256: "${sha256}" }`;
-    cluster.writeTopology(cluster.topologyText().replace('etcd: {', `etcd: { ${keys},`));
-  }
-
-  async function expectVoters(version: EtcdVersion): Promise<void> {
-    const status = await run('status', '-o', 'json');
-    expectExit(status, 0);
-    expect(JSON.parse(status.stdout).members).toMatchObject(
-      cluster.nodes.map(() => ({ role: 'voter', version })),
-    );
-    expect(await json('auth', 'status')).toMatchObject({ enabled: true });
-    for (const node of cluster.nodes) {
-      const read = await cluster.etcdctl(['--user', 'app:secret', 'get', 'app/key'], [node]);
-      expect(read.stdout).toContain('value');
+    function writeTopology(): void {
+      cluster.writeTopology(
+        cluster.topologyText().replace('etcd: {', `etcd: { clientCertificates: ${mode},`),
+      );
     }
-  }
 
-  beforeAll(async () => {
-    cluster = await testCluster({ version: from });
-    for (const node of cluster.nodes) node.configure({ etcdBinary: 'auto' });
-    writeTopology(from);
-    await cluster.prepare(2);
-    expectExit(await cluster.bootstrap(), 0);
-  });
-  afterAll(() => cluster.close());
+    async function expectVoters(version: EtcdVersion): Promise<void> {
+      const status = await run('status', '-o', 'json');
+      expectExit(status, 0);
+      expect(JSON.parse(status.stdout).members).toMatchObject(
+        cluster.nodes.map(() => ({ role: 'voter', version })),
+      );
+      expect(await json('auth', 'status')).toMatchObject({ enabled: true });
+      for (const node of cluster.nodes) {
+        const read = await cluster.etcdctl(['--user', 'app:secret', 'get', 'app/key'], [node]);
+        expect(read.stdout).toContain('value');
+      }
+    }
 
-  test('`auth enable` requires a password from clients, and the coordinator keeps its access', async () => {
-    const etcdctl = (...args: string[]) => cluster.etcdctl(args, [cluster.nodes[0]!]);
-    expectExit(await etcdctl('user', 'add', 'app:secret'), 0);
-    expectExit(await etcdctl('role', 'add', 'app'), 0);
-    expectExit(await etcdctl('role', 'grant-permission', '--prefix', 'app', 'readwrite', 'app/'), 0);
-    expectExit(await etcdctl('user', 'grant-role', 'app', 'app'), 0);
-    expectExit(await run('auth', 'enable', '--yes'), 0);
-    expect((await etcdctl('get', 'app/key')).code).not.toBe(0);
-    expectExit(await asApp('put', 'app/key', 'value'), 0);
-    expectExit(await run('status'), 0);
-  });
+    beforeAll(async () => {
+      cluster = await testCluster({ version: from });
+      for (const node of cluster.nodes) installBinaries(node, from);
+      writeTopology();
+      await cluster.prepare(2);
+      expectExit(await cluster.bootstrap(), 0);
+    });
+    afterAll(() => cluster.close());
 
-  test('the etcdctl command of `etcd-agent status` logs in without showing the password', async () => {
-    const node = cluster.nodes[0]!;
-    const status = await node.agentCommand(['status']);
-    expectExit(status, 0);
-    expect(status.stdout).not.toContain(node.read('agent', 'keys', 'etcd-login')!.trim().split(':')[1]);
-    const command = /^etcdctl +(.*) endpoint status -w table$/m.exec(status.stdout)![1]!;
-    const env = { PATH: process.env.PATH, ETCDCTL_DIAL_TIMEOUT: '30s', ETCDCTL_COMMAND_TIMEOUT: '30s' };
-    expect(execFileSync('sh', ['-c', `${command} get app/key`], { env, encoding: 'utf8' })).toContain(
-      'value',
-    );
-  });
+    test('`auth enable` requires a password from clients, and the coordinator keeps its access', async () => {
+      const etcdctl = (...args: string[]) => cluster.etcdctl(args, [cluster.nodes[0]!]);
+      expectExit(await etcdctl('user', 'add', 'app:secret'), 0);
+      expectExit(await etcdctl('role', 'add', 'app'), 0);
+      expectExit(await etcdctl('role', 'grant-permission', '--prefix', 'app', 'readwrite', 'app/'), 0);
+      expectExit(await etcdctl('user', 'grant-role', 'app', 'app'), 0);
+      expectExit(await run('auth', 'enable', '--yes'), 0);
+      expect((await etcdctl('get', 'app/key')).code).not.toBe(0);
+      expectExit(await asApp('put', 'app/key', 'value'), 0);
+      expectExit(await run('status'), 0);
+    });
 
-  test('a new node receives the password and becomes a voter', async () => {
-    const node = cluster.nodes[2]!;
-    writeTopology(from);
-    expectExit(await run('apply', '-f', cluster.topologyFile), 0);
-    await cluster.installTokens([node.name]);
-    await node.startAgent();
-    expectExit(await run('bootstrap', '--yes'), 0);
-    await expectVoters(from);
-  });
+    test('the etcdctl command of `etcd-agent status` logs in without showing the password', async () => {
+      const node = cluster.nodes[0]!;
+      const status = await node.agentCommand(['status']);
+      expectExit(status, 0);
+      expect(status.stdout).not.toContain(node.read('agent', 'keys', 'etcd-login')!.trim().split(':')[1]);
+      const command = /^etcdctl +(.*) endpoint status -w table$/m.exec(status.stdout)![1]!;
+      const env = { PATH: process.env.PATH, ETCDCTL_DIAL_TIMEOUT: '30s', ETCDCTL_COMMAND_TIMEOUT: '30s' };
+      expect(execFileSync('sh', ['-c', `${command} get app/key`], { env, encoding: 'utf8' })).toContain(
+        'value',
+      );
+    });
 
-  test('`upgrade` moves every member to the next minor version', async () => {
-    writeTopology(to);
-    expectExit(await run('apply', '-f', cluster.topologyFile), 0);
-    expectExit(await run('upgrade', '--yes', '--snapshot', join(cluster.dir, 'before.db')), 0);
-    await expectVoters(to);
-  });
+    test('a new node receives the password and becomes a voter', async () => {
+      const node = cluster.nodes[2]!;
+      writeTopology();
+      expectExit(await run('apply', '-f', cluster.topologyFile), 0);
+      await cluster.installTokens([node.name]);
+      await node.startAgent();
+      expectExit(await run('bootstrap', '--yes'), 0);
+      await expectVoters(from);
+    });
 
-  test('`auth disable` admits clients without a password again', async () => {
-    expectExit(await run('auth', 'disable', '--yes'), 0);
-    expect((await cluster.etcdctl(['get', 'app/key'])).stdout).toContain('value');
-    expectExit(await run('status'), 0);
-  });
-});
+    test('`upgrade` moves every member to the next minor version', async () => {
+      for (const node of cluster.nodes) installBinaries(node, to);
+      expectExit(await run('upgrade', '--yes', '--snapshot', join(cluster.dir, 'before.db')), 0);
+      await expectVoters(to);
+    });
+
+    test('the env command gives etcdctl the password without printing it', async () => {
+      const { stdout } = await run('env');
+      const script = `${stdout}\n"$0" get key`;
+      expectExit(
+        await runProgram('/bin/sh', ['-c', script, cluster.binaries.etcdctl], {
+          env: { ...etcdctlTimeouts, PATH: process.env.PATH! },
+        }),
+        0,
+      );
+      expect(stdout).not.toContain(readFileSync(loginFile(), 'utf8').trim().split(':')[1]);
+    });
+
+    test('the password is stored only in private files', () => {
+      const password = readFileSync(loginFile(), 'utf8').trim().split(':')[1]!;
+      const agentLogins = cluster.nodes.map(({ stateDir }) => join(stateDir, 'keys', 'etcd-login'));
+      const holders = readdirSync(cluster.dir, { recursive: true, encoding: 'utf8' })
+        .map((name) => join(cluster.dir, name))
+        // etcd before 3.5 writes the password of a new user to its raft log.
+        .filter((file) => !/\.(wal|tmp)$/.test(file) && lstatSync(file, { throwIfNoEntry: false })?.isFile())
+        .filter((file) => existsSync(file) && readFileSync(file).includes(password));
+      expect(holders.sort()).toEqual([loginFile(), ...agentLogins].sort());
+      expect(holders.map((file) => statSync(file).mode & 0o777)).toEqual(holders.map(() => 0o600));
+    });
+
+    test('`auth disable` admits clients without a password again', async () => {
+      expectExit(await run('auth', 'disable', '--yes'), 0);
+      expect((await cluster.etcdctl(['get', 'app/key'])).stdout).toContain('value');
+      expectExit(await run('status'), 0);
+    });
+  },
+);

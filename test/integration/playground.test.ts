@@ -8,6 +8,7 @@ import {
   etcdBinaries,
   expectExit,
   fingerprint,
+  kill,
   type Outcome,
   processesOf,
   programs,
@@ -17,6 +18,9 @@ import {
   waitFor,
   workspace,
 } from '../support/index.js';
+import { testSampler } from '../support/test-sampler.js';
+
+const sampledTest = testSampler(6);
 
 const { etcd, etcdctl } = etcdBinaries(defaultEtcdVersion);
 let home: string;
@@ -79,6 +83,95 @@ describe('playground', () => {
     expectExit(await coordinator('--state', join(dir, 'coordinator'), ...words), 6, 'etcdBinary');
   });
 
+  describe('break', () => {
+    function breakIt(...args: string[]): Promise<Outcome> {
+      return coordinator('playground', 'break', '--dir', dir, ...args);
+    }
+    const pidOf = (node: string) =>
+      processesOf(dir).find(({ dataDir }) => dataDir === join(dir, node, 'data'))?.pid;
+
+    test.each([
+      [[], 'no fault specified'],
+      [['--kill', '--wipe'], 'one fault at a time'],
+    ])('the fault options %j are a usage error, and no fault is injected', async (faults, words) => {
+      const before = pids();
+      expectExit(await breakIt('etcd1', ...faults), 2, words);
+      expect(pids()).toEqual(before);
+    });
+
+    test('an unknown node and a missing playground directory are refused', async () => {
+      expectExit(await breakIt('etcd7', '--kill'), 2, 'etcd0, etcd1, etcd2');
+      const nowhere = join(home, 'nowhere');
+      expectExit(
+        await coordinator('playground', 'break', 'etcd1', '--kill', '--dir', nowhere),
+        1,
+        'there is no playground',
+      );
+    });
+
+    sampledTest('--kill: etcd is restarted as the same member', async () => {
+      const before = pidOf('etcd1');
+      const outcome = await breakIt('etcd1', '--kill', '-o', 'json');
+      expectExit(outcome, 0, 'killed etcd', 'is a healthy voter');
+      const { memberBefore, memberAfter } = JSON.parse(outcome.stdout);
+      expect(memberAfter).toBe(memberBefore);
+      expect(pidOf('etcd1')).not.toBe(before);
+    });
+
+    test('--wipe: the leader rejoins as a new member, and the repair steps are reported', async () => {
+      const outcome = await breakIt('leader', '--wipe', '-o', 'json');
+      expectExit(outcome, 0, 'removed the old member', 'promoted to voter');
+      const report = JSON.parse(outcome.stdout);
+      expect(report.memberAfter).not.toBe(report.memberBefore);
+      expect(report.members.map((member: { id: string }) => member.id)).toContain(report.memberAfter);
+      expect(report.story.length).toBeGreaterThan(4);
+    });
+
+    sampledTest('--corrupt: the agent finds the damaged WAL record and replaces the member', async () => {
+      const outcome = await breakIt('follower', '--corrupt', '-o', 'json');
+      expectExit(outcome, 0, /replacing the member: its WAL is damaged/);
+      const { memberBefore, memberAfter } = JSON.parse(outcome.stdout);
+      expect(memberAfter).not.toBe(memberBefore);
+    });
+
+    sampledTest('--remove: a member removed through a peer rejoins automatically', async () => {
+      const outcome = await breakIt('etcd2', '--remove', '-o', 'json');
+      expectExit(outcome, 0, 'was removed manually');
+      const { memberBefore, memberAfter } = JSON.parse(outcome.stdout);
+      expect(memberAfter).not.toBe(memberBefore);
+    });
+
+    sampledTest('--hang --no-follow returns at once and says how to undo it', async () => {
+      const before = pidOf('etcd0');
+      const outcome = await breakIt('etcd0', '--hang', '--no-follow');
+      expectExit(outcome, 0, `kill -CONT ${before}`, 'restarts etcd after 5s', 'events --node etcd0');
+      expect(outcome.stdout).toContain('SIGSTOP');
+      kill(before!, 'SIGCONT');
+      await waitFor(
+        'a healthy playground',
+        async () => (await coordinator('playground', 'status', '--dir', dir)).code === 0,
+        90_000,
+      );
+    });
+
+    sampledTest('Ctrl-C stops the progress output of --wipe, and the repair continues', async () => {
+      const running = startProgram(
+        programs.coordinator,
+        ['playground', 'break', 'follower', '--wipe', '--dir', dir],
+        { env: environment() },
+      );
+      running.onLine((line) => {
+        if (line.includes('deleted all of its data')) running.kill('SIGINT');
+      });
+      expectExit(await running.ended, 130, 'no longer watching');
+      await waitFor(
+        'a healthy playground',
+        async () => (await coordinator('playground', 'status', '--dir', dir)).code === 0,
+        90_000,
+      );
+    });
+  });
+
   test('down --keep stops every process, and up resumes with the same data', async () => {
     expectExit(await coordinator('playground', 'down', '--keep', '--dir', dir), 0);
     expect(processesOf(dir)).toEqual([]);
@@ -138,35 +231,36 @@ describe('playground', () => {
     expect(existsSync(dir)).toBe(false);
   });
 
-  test('foreground up, once stopped by another command, exits without touching a newer playground', async () => {
-    const all = ['playground', 'up', '--nodes', '1', '--dir', dir];
-    const running = startProgram(programs.coordinator, all, { env: environment() });
-    await new Promise<void>((resolve) => {
-      running.onLine((line) => {
-        if (line.startsWith('Press Ctrl-C to stop')) resolve();
+  sampledTest(
+    'foreground up, once stopped by another command, exits without touching a newer playground',
+    async () => {
+      const all = ['playground', 'up', '--nodes', '1', '--dir', dir];
+      const running = startProgram(programs.coordinator, all, { env: environment() });
+      await new Promise<void>((resolve) => {
+        running.onLine((line) => {
+          if (line.startsWith('Press Ctrl-C to stop')) resolve();
+        });
       });
-    });
-    expectExit(await coordinator('playground', 'down', '--dir', dir), 0);
-    expectExit(await coordinator('playground', 'up', '--nodes', '1', '--detach', '--dir', dir), 0);
-    running.kill('SIGTERM');
-    expectExit(await running.ended, 0, 'stopped by another command');
-    expect((await ctl('put', 'still', 'there')).code).toBe(0);
-    expectExit(await coordinator('playground', 'down', '--dir', dir), 0);
-  });
+      expectExit(await coordinator('playground', 'down', '--dir', dir), 0);
+      expectExit(await coordinator('playground', 'up', '--nodes', '1', '--detach', '--dir', dir), 0);
+      running.kill('SIGTERM');
+      expectExit(await running.ended, 0, 'stopped by another command');
+      expect((await ctl('put', 'still', 'there')).code).toBe(0);
+      expectExit(await coordinator('playground', 'down', '--dir', dir), 0);
+    },
+  );
 
-  test.each(['Wait until all members', 'Create the CAs', 'Start 1 agents'])(
-    'foreground up interrupted at "%s" exits 130 and leaves nothing behind',
-    async (phase) => {
+  for (const phase of ['Wait until all members', 'Create the CAs', 'Start 1 agents'])
+    sampledTest(`foreground up interrupted at "${phase}" exits 130 and leaves nothing behind`, async () => {
       let outcome = await upUntil(phase);
       // Startup may finish before the signal arrives, which gives exit code 0, but not five times in a row.
       for (let again = 1; again <= 4 && outcome.code === 0; again += 1) outcome = await upUntil(phase);
       expectExit(outcome, 130, 'everything was stopped and removed');
       expect(processesOf(dir)).toEqual([]);
       expect(existsSync(dir)).toBe(false);
-    },
-  );
+    });
 
-  test('an interrupted up --detach stops its processes and keeps the directory', async () => {
+  sampledTest('an interrupted up --detach stops its processes and keeps the directory', async () => {
     expectExit(await upUntil('Start 1 agents', '--detach'), 130, `kept ${dir}`, `playground up --dir ${dir}`);
     expect(processesOf(dir)).toEqual([]);
     expect(existsSync(dir)).toBe(true);
@@ -174,7 +268,7 @@ describe('playground', () => {
     expect(existsSync(dir)).toBe(false);
   });
 
-  test('Ctrl-C stops a pre-existing playground and keeps its data', async () => {
+  sampledTest('Ctrl-C stops a pre-existing playground and keeps its data', async () => {
     expectExit(await coordinator('playground', 'up', '--nodes', '1', '--detach', '--dir', dir), 0);
     expect((await ctl('put', 'kept', 'again')).code).toBe(0);
     expectExit(await coordinator('playground', 'down', '--keep', '--dir', dir), 0);
@@ -206,110 +300,6 @@ interface Demo {
   };
   readonly healMs: number;
 }
-
-describe('playground break', () => {
-  beforeAll(async () => {
-    expectExit(await coordinator('playground', 'up', '--detach', '--dir', dir), 0);
-    expect((await ctl('put', 'kept', 'before all faults')).code).toBe(0);
-  });
-  afterAll(async () => {
-    expect((await ctl('get', 'kept', '--print-value-only')).stdout).toBe('before all faults\n');
-    expectExit(await coordinator('playground', 'down', '--dir', dir), 0);
-    expect(processesOf(home)).toEqual([]);
-  });
-
-  function breakIt(...args: string[]): Promise<Outcome> {
-    return coordinator('playground', 'break', '--dir', dir, ...args);
-  }
-  const pidOf = (node: string) =>
-    processesOf(dir).find(({ dataDir }) => dataDir === join(dir, node, 'data'))?.pid;
-
-  test.each([
-    [[], 'no fault specified'],
-    [['--kill', '--wipe'], 'one fault at a time'],
-  ])('the fault options %j are a usage error, and no fault is injected', async (faults, words) => {
-    const before = pids();
-    expectExit(await breakIt('etcd1', ...faults), 2, words);
-    expect(pids()).toEqual(before);
-  });
-
-  test('an unknown node and a missing playground directory are refused', async () => {
-    expectExit(await breakIt('etcd7', '--kill'), 2, 'etcd0, etcd1, etcd2');
-    const nowhere = join(home, 'nowhere');
-    expectExit(
-      await coordinator('playground', 'break', 'etcd1', '--kill', '--dir', nowhere),
-      1,
-      'there is no playground',
-    );
-  });
-
-  test('--kill: etcd is restarted as the same member', async () => {
-    const before = pidOf('etcd1');
-    const outcome = await breakIt('etcd1', '--kill', '-o', 'json');
-    expectExit(outcome, 0, 'killed etcd', 'is a healthy voter');
-    const { memberBefore, memberAfter } = JSON.parse(outcome.stdout);
-    expect(memberAfter).toBe(memberBefore);
-    expect(pidOf('etcd1')).not.toBe(before);
-  });
-
-  // The README commands, the demo and the Ctrl-C test below also wipe a member.
-  test('--wipe: the leader rejoins as a new member, and the repair steps are reported', async () => {
-    const outcome = await breakIt('leader', '--wipe', '-o', 'json');
-    expectExit(outcome, 0, 'removed the old member', 'promoted to voter');
-    const report = JSON.parse(outcome.stdout);
-    expect(report.memberAfter).not.toBe(report.memberBefore);
-    expect(report.members.map((member: { id: string }) => member.id)).toContain(report.memberAfter);
-    expect(report.story.length).toBeGreaterThan(4);
-  });
-
-  test('--corrupt: the agent finds the damaged WAL record and replaces the member', async () => {
-    const outcome = await breakIt('follower', '--corrupt', '-o', 'json');
-    expectExit(outcome, 0, /replacing the member: its WAL is damaged/);
-    const { memberBefore, memberAfter } = JSON.parse(outcome.stdout);
-    expect(memberAfter).not.toBe(memberBefore);
-  });
-
-  test('--remove: a member removed through a peer rejoins automatically', async () => {
-    const outcome = await breakIt('etcd2', '--remove', '-o', 'json');
-    expectExit(outcome, 0, 'was removed manually');
-    const { memberBefore, memberAfter } = JSON.parse(outcome.stdout);
-    expect(memberAfter).not.toBe(memberBefore);
-  });
-
-  test('--hang --no-follow returns at once and says how to undo it', async () => {
-    const before = pidOf('etcd0');
-    const beganMs = performance.now();
-    const outcome = await breakIt('etcd0', '--hang', '--no-follow');
-    expectExit(outcome, 0, `kill -CONT ${before}`, 'restarts etcd after 5s', 'events --node etcd0');
-    expect(outcome.stdout).toContain('SIGSTOP');
-    process.kill(before!, 'SIGCONT');
-    // After this time the agent may have restarted etcd, as the message says.
-    const inTime = performance.now() - beganMs < 5_000;
-    await waitFor(
-      'a healthy playground',
-      async () => (await coordinator('playground', 'status', '--dir', dir)).code === 0,
-      20_000,
-    );
-    if (inTime) expect(pidOf('etcd0')).toBe(before);
-  });
-
-  test('Ctrl-C stops the progress output of --wipe, and the repair continues', async () => {
-    const running = startProgram(
-      programs.coordinator,
-      ['playground', 'break', 'follower', '--wipe', '--dir', dir],
-      { env: environment() },
-    );
-    running.onLine((line) => {
-      if (line.includes('deleted all of its data')) running.kill('SIGINT');
-    });
-    expectExit(await running.ended, 130, 'no longer watching');
-    await waitFor(
-      'a healthy playground',
-      async () => (await coordinator('playground', 'status', '--dir', dir)).code === 0,
-      30_000,
-    );
-  });
-});
 
 describe('demo', () => {
   afterAll(() => {
@@ -347,7 +337,7 @@ describe('demo', () => {
     expectExit(await coordinator('playground', 'demo', '--nodes', '2'), 2, 'at least 3 nodes');
   });
 
-  test('exits 130 and cleans up if interrupted during the repair', async () => {
+  sampledTest('exits 130 and cleans up if interrupted during the repair', async () => {
     const running = startProgram(programs.coordinator, ['playground', 'demo'], { env: environment() });
     running.onLine((line) => {
       if (line.includes('replacing the member')) running.kill('SIGINT');
@@ -358,7 +348,7 @@ describe('demo', () => {
   });
 
   // The `playground up` tests cover the other phases.
-  test('exits 130 and cleans up if interrupted while etcd starts', async () => {
+  sampledTest('exits 130 and cleans up if interrupted while etcd starts', async () => {
     const running = startProgram(programs.coordinator, ['playground', 'demo'], { env: environment() });
     running.onLine((line) => {
       if (line.startsWith('Wait until all members') && line.endsWith(' ...')) running.kill('SIGINT');

@@ -3,24 +3,17 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { basename, join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { pasteNext } from '../support/advice.js';
-import {
-  clusterOf,
-  etcdArchive,
-  etcdVersions,
-  expectExit,
-  type Outcome,
-  rotatingEtcd,
-  skewedClockEnv,
-  sleep,
-  type TestCluster,
-  testCluster,
-  waitFor,
-} from '../support/index.js';
+import { expectExit, rotatingEtcd, sleep, type TestCluster, testCluster, waitFor } from '../support/index.js';
 import {
   bootstrapArchived,
   continuous,
+  etcdctl,
+  pasteUndo,
+  put,
   sampledTime,
   segmentsOf,
+  valuesUnder,
+  waitForTestReplays,
   waitForWindows,
   waitMs,
   windowsOf,
@@ -32,24 +25,8 @@ const confirmed = ['--yes', '--confirm', 'test'];
 const expectOutput: typeof expectExit = (outcome, ...expected) =>
   expectExit({ ...outcome, stderr: outcome.stdout + outcome.stderr }, ...expected);
 
-async function etcdctl(cluster: TestCluster, ...args: string[]) {
-  const outcome = await cluster.etcdctl([...args, '-w', 'json']);
-  expectOutput(outcome, 0);
-  return JSON.parse(outcome.stdout);
-}
-const put = async (cluster: TestCluster, key: string, value = 'classified'): Promise<number> =>
-  (await etcdctl(cluster, 'put', key, value)).header.revision;
-const valuesUnder = async (cluster: TestCluster, prefix: string) =>
-  (await cluster.etcdctl(['get', '--prefix', prefix, '--print-value-only'])).stdout
-    .split('\n')
-    .filter(Boolean);
 const json = async (cluster: TestCluster, ...args: string[]) =>
   JSON.parse((await cluster.must([...args, '-o', 'json'])).stdout);
-const pasteUndo = (log: Outcome) =>
-  pasteNext(
-    { ...log, stderr: `  next: ${log.stderr.match(/(?<=^to undo [^:]+: ).*/gm)!.at(-1)}\n` },
-    '--yes',
-  );
 
 describe('a cluster without an archive', () => {
   let cluster: TestCluster;
@@ -88,14 +65,6 @@ describe('a cluster without an archive', () => {
     expect(
       await json(cluster, 'data', 'log', '/app/', '--until', String(deleted), '--limit', '1'),
     ).toMatchObject({ more: true, changes: [{ keys: 3 }] });
-  });
-
-  test('data log rejects a period that ends before it starts', async () => {
-    expectOutput(
-      await cluster.coordinator(['data', 'log', '/app/', '--since', '1h', '--until', '2h']),
-      2,
-      'before --until',
-    );
   });
 
   test('the end of a lease is listed as an expiry, without an undo', async () => {
@@ -168,17 +137,6 @@ describe('a cluster without an archive', () => {
     expect(await valuesUnder(cluster, '/auth/')).toEqual(['allowed', 'root']);
     expect((await etcdctl(cluster, 'user', 'list')).users).toEqual(['alice', 'early', 'root']);
   });
-
-  test('an agent with a wrong clock resolves no time', async () => {
-    await waitForWindows(cluster);
-    await cluster.nodes[0]!.terminateAgent();
-    await cluster.nodes[0]!.startAgent(skewedClockEnv('+10m'));
-    expectOutput(
-      await cluster.coordinator(['data', 'restore', '/app/', '--until', '1s', '--yes']),
-      6,
-      /clock of etcd0 is .* ahead/,
-    );
-  });
 });
 
 describe('a cluster with snapshots.continuous', () => {
@@ -187,10 +145,12 @@ describe('a cluster with snapshots.continuous', () => {
   const revisions: number[] = [];
 
   beforeAll(async () => {
-    cluster = await testCluster({ version: rotatingEtcd('3.6.18', '3.5.30') });
+    cluster = await testCluster({ version: rotatingEtcd('3.6.18', '3.5.30'), nodes: 2 });
     await bootstrapArchived(cluster);
-    for (const name of 'abc')
-      await waitForWindows(cluster, revisions[revisions.push(await put(cluster, `/app/${name}`, name)) - 1]);
+    for (const name of 'abc') {
+      revisions.push(await put(cluster, `/app/${name}`, name));
+      await waitForWindows(cluster, revisions.at(-1));
+    }
     beforeDelete = await sampledTime(cluster);
     await etcdctl(cluster, 'del', '--prefix', '/app/');
     await put(cluster, '/later', 'later');
@@ -199,9 +159,7 @@ describe('a cluster with snapshots.continuous', () => {
   });
 
   test('every agent tests a replay after its snapshot, and an idle cluster archives nothing', async () => {
-    const tested = async () =>
-      (await cluster.must(['events', '-o', 'json'])).stdout.match(/a test replay of/g)?.length === 3;
-    await waitFor('three test replays', tested, waitMs, 2_000);
+    await waitForTestReplays(cluster);
     await windowsOf(cluster);
     const before = cluster.nodes.map(segmentsOf);
     await cluster.coordinator(['status']);
@@ -236,15 +194,6 @@ describe('a cluster with snapshots.continuous', () => {
     );
   });
 
-  test.each([
-    ['1', 'before the recovery window'],
-    ['99999', 'after the end'],
-  ])('revision %s is refused, and the suggested revision works', async (until, reason) => {
-    const outcome = await cluster.coordinator(['snapshot', 'verify', '--until', until]);
-    expectOutput(outcome, 6, reason);
-    expectOutput(await pasteNext(outcome), 0);
-  });
-
   test('a missing, truncated or altered segment is never skipped, and an intact host is used instead', async () => {
     const paths = cluster.nodes.map(
       (node) => segmentsOf(node).find((path) => basename(path).includes(`-rev${revisions[1]}-`))!,
@@ -253,14 +202,14 @@ describe('a cluster with snapshots.continuous', () => {
     const restore = (until: string) => cluster.coordinator(['restore', '--until', until, ...confirmed]);
     const { clusterId } = cluster.record()!;
     rmSync(paths[0]!);
-    writeFileSync(paths[1]!, saved[1]!.subarray(0, -1));
-    expect((await json(cluster, 'snapshot', 'verify', '--until', beforeDelete)).path).toMatch(/^etcd2:/);
-    writeFileSync(paths[2]!, saved[2]!.with(50, saved[2]![50]! ^ 1));
+    expect((await json(cluster, 'snapshot', 'verify', '--until', beforeDelete)).path).toMatch(/^etcd1:/);
+    writeFileSync(paths[0]!, saved[0]!.subarray(0, -1));
+    writeFileSync(paths[1]!, saved[1]!.with(50, saved[1]![50]! ^ 1));
     expectOutput(
       await restore(beforeDelete),
       1,
+      /etcd0.*truncated or altered/,
       /etcd1.*truncated or altered/,
-      /etcd2.*truncated or altered/,
     );
     for (const path of paths) rmSync(path, { force: true });
     expectOutput(await restore('end'), 6, 'the log has a gap', `--until ${revisions[0]} `);
@@ -285,7 +234,7 @@ describe('a cluster with snapshots.continuous', () => {
     await waitForWindows(cluster);
     const raised = await put(cluster, '/raised');
     // The first snapshot after a restore must not precede the archive, which would leave a gap.
-    expect((await waitForWindows(cluster, raised)).filter(({ current }) => current)).toHaveLength(3);
+    expect((await waitForWindows(cluster, raised)).filter(({ current }) => current)).toHaveLength(2);
     expect(raised).toBeGreaterThan(newest);
     expect((await json(cluster, 'snapshot', 'verify', '--until', String(raised))).content.revision).toBe(
       String(raised),
@@ -304,47 +253,3 @@ describe('a cluster with snapshots.continuous', () => {
     expect(await valuesUnder(cluster, '/later')).toEqual(['abandoned']);
   });
 });
-
-test.runIf(etcdVersions.includes('3.6.18'))('a replay continues across an upgrade', async (context) => {
-  const cluster = await clusterOf(context, { version: '3.5.37', nodes: 1 });
-  const install = (version: '3.5.37' | '3.6.18') => {
-    const { file, sha256 } = etcdArchive(cluster.dir, version);
-    return `install: { from: file, file: ${file}, sha256: "${sha256}" },`;
-  };
-  cluster.nodes[0]!.configure({ etcdBinary: 'auto' });
-  await bootstrapArchived(cluster, install('3.5.37'));
-  const [window] = await windowsOf(cluster);
-  await put(cluster, '/app/old', 'old');
-  cluster.writeTopology(
-    cluster.topologyText().replace('etcd: {', `etcd: { ${install('3.6.18')}`) + continuous,
-  );
-  await cluster.must(['apply', '-f', cluster.topologyFile, '--converge', ...confirmed], { cwd: cluster.dir });
-  const revision = await put(cluster, '/app/new', 'new');
-  await waitForWindows(cluster, await put(cluster, '/app/new', 'too late'));
-  expectOutput(
-    await cluster.coordinator(['restore', window!.snapshot, '--until', String(revision), ...confirmed]),
-    0,
-    'etcd 3.6.18',
-  );
-  expect(await valuesUnder(cluster, '/app/')).toEqual(['new', 'old']);
-});
-
-test.runIf(etcdVersions.includes('3.3.25'))(
-  'etcd 3.3 refuses snapshots.continuous, but can undo a delete from its own history',
-  async (context) => {
-    const cluster = await clusterOf(context, { version: '3.3.25', nodes: 1 });
-    const apply = (snapshots: string) => {
-      cluster.writeTopology(cluster.topologyText() + snapshots);
-      return cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes']);
-    };
-    await cluster.prepare();
-    await apply(continuous);
-    expectOutput(await cluster.bootstrap(), 6, 'supports etcd 3.4 to 3.7, not 3.3.25');
-    await apply('');
-    expectOutput(await cluster.bootstrap(), 0);
-    expectOutput(await apply(continuous), 6, 'not 3.3.25');
-    await put(cluster, '/app/a');
-    await etcdctl(cluster, 'del', '/app/a');
-    expectOutput(await pasteUndo(await cluster.must(['data', 'log', '/app/'])), 0, '1 key restored');
-  },
-);

@@ -8,8 +8,9 @@ import { parse } from 'yaml';
 import { workspace } from '../support/index.js';
 import { root } from '../support/programs.js';
 import { rotatingSample } from '../support/rotation.js';
+import { needs } from '../tools/needs.js';
 import { type AlertScenario, outages, plannedWork, warnings } from '../worlds/prometheus/alert-scenarios.js';
-import { prometheusUnavailable, promtool } from '../worlds/prometheus/programs.js';
+import { promtool } from '../worlds/prometheus/programs.js';
 import { ruleTest } from '../worlds/prometheus/rule-test.js';
 import { SampledCluster } from '../worlds/prometheus/sampled-cluster.js';
 
@@ -37,9 +38,7 @@ test('every rule has a scenario in which it fires and one in which it stays sile
   expect(plannedWork.flatMap(({ fires = [] }) => fires)).toEqual([]);
 });
 
-const unavailable = prometheusUnavailable();
-if (unavailable !== undefined) test.skip(`promtool tests the alert rules (not run here: ${unavailable})`);
-else {
+if (needs('prometheus')) {
   describe.each([
     ['planned work fires no alert', plannedWork],
     ['an outage fires its alert', outages],

@@ -15,7 +15,8 @@ import {
   waitFor,
   workspace,
 } from '../support/index.js';
-import { prometheusUnavailable, promtool } from '../worlds/prometheus/programs.js';
+import { needs } from '../tools/needs.js';
+import { promtool } from '../worlds/prometheus/programs.js';
 import { type Prometheus, startPrometheus } from '../worlds/prometheus/server.js';
 
 interface Rule {
@@ -31,137 +32,129 @@ let playground: string;
 let exported: string;
 let prometheus: Prometheus;
 
-const title = 'Prometheus with the exported files';
-const unavailable = prometheusUnavailable();
-if (unavailable !== undefined) test.skip(`${title} (not run here: ${unavailable})`);
-else
-  describe(title, () => {
-    beforeAll(async () => {
-      const home = workspace('prometheus');
-      playground = join(home, 'playground');
-      exported = join(home, 'prometheus-host');
-      const up = [
-        'playground',
-        'up',
-        '--detach',
-        '--dir',
-        playground,
-        '--etcd',
-        etcdBinaries(defaultEtcdVersion).etcd,
-      ];
-      expectExit(await runProgram(programs.coordinator, up), 0);
-      await coordinator('monitoring', 'export', join(home, 'export'));
-      renameSync(join(home, 'export'), exported);
-      prometheus = await startPrometheus(join(exported, 'prometheus.yml'), join(home, 'storage'));
-      appendFileSync(
-        join(playground, 'cluster.yaml'),
-        'snapshots: { every: 1h, minFreeBytes: 16MiB, continuous: true }\n',
-      );
-      await coordinator('apply', '-f', join(playground, 'cluster.yaml'), '--yes');
-    });
-
-    test('promtool accepts the configuration and a real scrape', async () => {
-      await promtool(['check', 'config', '--lint-fatal', join(exported, 'prometheus.yml')]);
-      const scraped = await scrape();
-      expect(scraped).toContain('etcd_agent_member_healthy');
-      await promtool(['check', 'metrics'], { stdin: scraped });
-    });
-
-    test('a rolling restart fires no alert', async () => {
-      await waitFor(
-        'a first scrape',
-        async () => (await prometheus.query('up == 1')).length > 0,
-        waitMsMax,
-        500,
-      );
-      await coordinator('restart', '--yes');
-      await everyTargetIsScraped();
-      expect(await everFired()).toEqual([]);
-    });
-
-    test('a repair fires no alert', async () => {
-      const wipe = ['playground', 'break', 'leader', '--wipe', '--dir', playground];
-      expectExit(await runProgram(programs.coordinator, wipe), 0);
-      await everyTargetIsScraped();
-      expect(await everFired()).toEqual([]);
-    });
-
-    test('scrapes continue through a CA rotation, without restarting Prometheus', async () => {
-      for (const authorities of [[], ['agent']]) {
-        await coordinator('certs', 'rotate-ca', ...authorities, '--yes');
-        await everyTargetIsScraped();
-        await coordinator('monitoring', 'export', exported);
-        await everyTargetIsScraped();
-        await coordinator('certs', 'rotate-ca', '--finish', '--yes');
-        await everyTargetIsScraped();
-      }
-      expect(await everFired()).toEqual([]);
-    });
-
-    test('losing two hosts fires EtcdNoQuorum and no other alert', async () => {
-      const hasSnapshot = async () => (await prometheus.query('etcd_agent_snapshot_age_seconds')).length > 0;
-      await waitFor('the first snapshot, which the dashboard needs', hasSnapshot, waitMsMax, 500);
-      const hasLatency = async () => {
-        // An idle member does not sync, and `status` sends a test write.
-        await runProgram(programs.coordinator, ['--state', join(playground, 'coordinator'), 'status']);
-        const series = ['delay_seconds', 'latency_seconds{operation="wal_sync"}'];
-        const found = series.map((name) =>
-          prometheus.query(`count_over_time(etcd_agent_member_${name}[30m])`),
-        );
-        return (await Promise.all(found)).every((samples) => samples.length > 0);
-      };
-      await waitFor('the latency figures, which the dashboard needs', hasLatency, waitMsMax, 3_000);
-      const lost = ['etcd1', 'etcd2'].flatMap((node) => processesOf(join(playground, node)));
-      expect(lost).toHaveLength(4);
-      for (const { pid } of lost) process.kill(pid, 'SIGKILL');
-      const firing = async () =>
-        (await rules()).flatMap(({ alerts }) => alerts).find(({ state }) => state === 'firing');
-      const alert = await waitFor('an alert', firing, waitMsMax, 500);
-      expect(alert.labels).toEqual({
-        alertname: 'EtcdNoQuorum',
-        etcd_cluster: 'playground',
-        severity: 'critical',
-      });
-      expect(alert.annotations.summary).toContain('playground');
-      await waitFor('the alert to be stored', async () => (await everFired()).length > 0);
-      expect(await everFired()).toEqual(['EtcdNoQuorum']);
-    });
-
-    test('every dashboard query returns data', async () => {
-      const { panels, templating } = JSON.parse(readFileSync(join(exported, 'dashboard.json'), 'utf8'));
-      const [, metric, label] = /^label_values\((\w+), (\w+)\)$/.exec(templating.list[1].query)!;
-      expect(await prometheus.get(`label/${label}/values?match[]=${metric}`)).toEqual(['playground']);
-      const queries = (panels as { targets: { expr: string }[] }[]).flatMap(({ targets }) =>
-        targets.map(({ expr }) =>
-          expr.replaceAll('$cluster', 'playground').replaceAll('$__rate_interval', '1m'),
-        ),
-      );
-      expect(queries.length).toBeGreaterThan(15);
-      for (const query of queries) {
-        // Like a graph, this covers the time before and after the outage.
-        const samples = await prometheus.query(`count_over_time(((${query}) >= 0)[30m:5s])`);
-        expect(samples, query).not.toEqual([]);
-      }
-      const health = queries[0]!;
-      expect((await prometheus.query(health))[0]?.value[1]).toBe('0');
-      expect((await prometheus.query(`max_over_time((${health})[30m:5s])`))[0]?.value[1]).toBe('2');
-    });
-
-    test('every rule evaluates, and every series that it selects exists', async () => {
-      const all = await rules();
-      expect(all.filter(({ health }) => health !== 'ok')).toEqual([]);
-      const selectors = new Set(all.flatMap(({ query }) => query.match(/\w+\{[^}]*\}/g) ?? []));
-      expect(selectors.size).toBeGreaterThan(25);
-      for (const selector of selectors) {
-        // This cluster has no uploads or slow members, and its only blocked repair is the lost quorum.
-        const present = selector
-          .replace('location="offsite"', 'location="local"')
-          .replace('member_slow_latency_seconds', 'member_delay_seconds')
-          .replace('rule!~', 'rule=~');
-        expect(await prometheus.query(`count_over_time(${present}[30m])`), present).not.toEqual([]);
-      }
-    });
+describe.runIf(needs('prometheus'))('Prometheus with the exported files', () => {
+  beforeAll(async () => {
+    const home = workspace('prometheus');
+    playground = join(home, 'playground');
+    exported = join(home, 'prometheus-host');
+    const up = [
+      'playground',
+      'up',
+      '--detach',
+      '--dir',
+      playground,
+      '--etcd',
+      etcdBinaries(defaultEtcdVersion).etcd,
+    ];
+    expectExit(await runProgram(programs.coordinator, up), 0);
+    await coordinator('monitoring', 'export', join(home, 'export'));
+    renameSync(join(home, 'export'), exported);
+    prometheus = await startPrometheus(join(exported, 'prometheus.yml'), join(home, 'storage'));
+    appendFileSync(
+      join(playground, 'cluster.yaml'),
+      'snapshots: { every: 1h, minFreeBytes: 16MiB, continuous: true }\n',
+    );
+    await coordinator('apply', '-f', join(playground, 'cluster.yaml'), '--yes');
   });
+
+  test('promtool accepts the configuration and a real scrape', async () => {
+    await promtool(['check', 'config', '--lint-fatal', join(exported, 'prometheus.yml')]);
+    const scraped = await scrape();
+    expect(scraped).toContain('etcd_agent_member_healthy');
+    await promtool(['check', 'metrics'], { stdin: scraped });
+  });
+
+  test('a rolling restart fires no alert', async () => {
+    await waitFor(
+      'a first scrape',
+      async () => (await prometheus.query('up == 1')).length > 0,
+      waitMsMax,
+      500,
+    );
+    await coordinator('restart', '--yes');
+    await everyTargetIsScraped();
+    expect(await everFired()).toEqual([]);
+  });
+
+  test('a repair fires no alert', async () => {
+    const wipe = ['playground', 'break', 'leader', '--wipe', '--dir', playground];
+    expectExit(await runProgram(programs.coordinator, wipe), 0);
+    await everyTargetIsScraped();
+    expect(await everFired()).toEqual([]);
+  });
+
+  test('scrapes continue through a CA rotation, without restarting Prometheus', async () => {
+    await coordinator('certs', 'rotate-ca', '--yes');
+    await everyTargetIsScraped();
+    await coordinator('monitoring', 'export', exported);
+    await everyTargetIsScraped();
+    await coordinator('certs', 'rotate-ca', '--finish', '--yes');
+    await everyTargetIsScraped();
+    expect(await everFired()).toEqual([]);
+  });
+
+  test('losing two hosts fires EtcdNoQuorum and no other alert', async () => {
+    const hasSnapshot = async () => (await prometheus.query('etcd_agent_snapshot_age_seconds')).length > 0;
+    await waitFor('the first snapshot, which the dashboard needs', hasSnapshot, waitMsMax, 500);
+    const hasLatency = async () => {
+      // An idle member does not sync, and `status` sends a test write.
+      await runProgram(programs.coordinator, ['--state', join(playground, 'coordinator'), 'status']);
+      const series = ['delay_seconds', 'latency_seconds{operation="wal_sync"}'];
+      const found = series.map((name) => prometheus.query(`count_over_time(etcd_agent_member_${name}[30m])`));
+      return (await Promise.all(found)).every((samples) => samples.length > 0);
+    };
+    await waitFor('the latency figures, which the dashboard needs', hasLatency, waitMsMax, 3_000);
+    const lost = ['etcd1', 'etcd2'].flatMap((node) => processesOf(join(playground, node)));
+    expect(lost).toHaveLength(4);
+    for (const { pid } of lost) process.kill(pid, 'SIGKILL');
+    const firing = async () =>
+      (await rules()).flatMap(({ alerts }) => alerts).find(({ state }) => state === 'firing');
+    const alert = await waitFor('an alert', firing, waitMsMax, 500);
+    expect(alert.labels).toEqual({
+      alertname: 'EtcdNoQuorum',
+      etcd_cluster: 'playground',
+      severity: 'critical',
+    });
+    expect(alert.annotations.summary).toContain('playground');
+    await waitFor('the alert to be stored', async () => (await everFired()).length > 0);
+    expect(await everFired()).toEqual(['EtcdNoQuorum']);
+  });
+
+  test('every dashboard query returns data', async () => {
+    const { panels, templating } = JSON.parse(readFileSync(join(exported, 'dashboard.json'), 'utf8'));
+    const [, metric, label] = /^label_values\((\w+), (\w+)\)$/.exec(templating.list[1].query)!;
+    expect(await prometheus.get(`label/${label}/values?match[]=${metric}`)).toEqual(['playground']);
+    const queries = (panels as { targets: { expr: string }[] }[]).flatMap(({ targets }) =>
+      targets.map(({ expr }) =>
+        expr.replaceAll('$cluster', 'playground').replaceAll('$__rate_interval', '1m'),
+      ),
+    );
+    expect(queries.length).toBeGreaterThan(15);
+    for (const query of queries) {
+      // Like a graph, this covers the time before and after the outage.
+      const samples = await prometheus.query(`count_over_time(((${query}) >= 0)[30m:5s])`);
+      expect(samples, query).not.toEqual([]);
+    }
+    const health = queries[0]!;
+    expect((await prometheus.query(health))[0]?.value[1]).toBe('0');
+    expect((await prometheus.query(`max_over_time((${health})[30m:5s])`))[0]?.value[1]).toBe('2');
+  });
+
+  test('every rule evaluates, and every series that it selects exists', async () => {
+    const all = await rules();
+    expect(all.filter(({ health }) => health !== 'ok')).toEqual([]);
+    const selectors = new Set(all.flatMap(({ query }) => query.match(/\w+\{[^}]*\}/g) ?? []));
+    expect(selectors.size).toBeGreaterThan(25);
+    for (const selector of selectors) {
+      // This cluster has no uploads or slow members, and its only blocked repair is the lost quorum.
+      const present = selector
+        .replace('location="offsite"', 'location="local"')
+        .replace('member_slow_latency_seconds', 'member_delay_seconds')
+        .replace('rule!~', 'rule=~');
+      expect(await prometheus.query(`count_over_time(${present}[30m])`), present).not.toEqual([]);
+    }
+  });
+});
 
 async function coordinator(...args: string[]): Promise<Outcome> {
   const outcome = await runProgram(programs.coordinator, [

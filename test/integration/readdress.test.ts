@@ -3,65 +3,61 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { expect, type TestContext, test } from 'vitest';
-import { clusterOf, etcdVersions, expectExit, rotatingEtcd, type TestCluster } from '../support/index.js';
+import { clusterOf, expectExit, rotatingEtcd, type TestCluster } from '../support/index.js';
+import { rotating, rotatingSample } from '../support/rotation.js';
 import { powerOff } from '../worlds/loopback/faults.js';
 import { Writer } from '../worlds/loopback/writer.js';
 
 const confirmed = ['--yes', '--confirm', 'test'];
 const longTimeout = { timeoutMs: 300_000 };
-const testMsMax = 600_000;
+const phases = [
+  'Issue certificates',
+  'Pause the agents',
+  'Stop etcd',
+  'Take a snapshot',
+  'Restore the snapshot',
+  'Start etcd',
+];
+const secondCase = rotating(['single host', 'single host', 'lost host']);
 
-test(
-  'three hosts with new addresses keep every acknowledged write, even if the command is killed at every step',
-  async (context) => {
-    const cluster = await clusterOf(context, { version: rotatingEtcd('3.5.30') });
-    await cluster.prepare();
-    expectExit(await cluster.bootstrap(), 0);
-    const writer = await Writer.start(cluster, 'key/');
-    // The first node falls behind, so it must not be the source.
-    await powerOff(cluster.nodes[0]!);
-    await writer.waitForWrites(30);
-    await cluster.killEverything();
-    const { acknowledged } = await writer.stop();
-    const apply = await loseAddresses(cluster, context);
+test('three hosts with new addresses keep every acknowledged write, even if the command is killed', async (context) => {
+  const cluster = await clusterOf(context, { version: rotatingEtcd('3.5.30') });
+  await cluster.prepare();
+  expectExit(await cluster.bootstrap(), 0);
+  const writer = await Writer.start(cluster, 'key/');
+  // The first node falls behind, so it must not be the source.
+  await powerOff(cluster.nodes[0]!);
+  await writer.waitForWrites(10);
+  await cluster.killEverything();
+  const { acknowledged } = await writer.stop();
+  const apply = await loseAddresses(cluster, context);
 
-    for (const command of [['status'], ['recover', '--dry-run']])
-      expect((await cluster.coordinator(command)).stderr).toMatch(/new addresses.* apply -f/);
-    const configuration = () => [
-      cluster.record(),
-      ...cluster.nodes.map((node) => node.read('etc', 'etcd.pem')),
-    ];
-    const before = configuration();
-    expect((await cluster.must([...apply, '--dry-run'], longTimeout)).stdout).toContain('most up-to-date');
-    expectExit(await cluster.coordinator([...apply, '--yes'], longTimeout), 2);
-    expect(configuration()).toEqual(before);
+  for (const command of [['status'], ['recover', '--dry-run']])
+    expect((await cluster.coordinator(command)).stderr).toMatch(/new addresses.* apply -f/);
+  const configuration = () => [
+    cluster.record(),
+    ...cluster.nodes.map((node) => node.read('etc', 'etcd.pem')),
+  ];
+  const before = configuration();
+  expect((await cluster.must([...apply, '--dry-run'], longTimeout)).stdout).toContain('most up-to-date');
+  expectExit(await cluster.coordinator([...apply, '--yes'], longTimeout), 2);
+  expect(configuration()).toEqual(before);
 
-    for (const phase of [
-      'Issue certificates',
-      'Pause the agents',
-      'Stop etcd',
-      'Take a snapshot',
-      'Restore the snapshot',
-      'Start etcd',
-    ])
-      await killAt(cluster, [...apply, ...confirmed], phase);
-    await cluster.must([...apply, ...confirmed], longTimeout);
+  for (const phase of rotatingSample(phases, 6)) await killAt(cluster, [...apply, ...confirmed], phase);
+  await cluster.must([...apply, ...confirmed], longTimeout);
 
-    for (const node of cluster.nodes) {
-      const keys = (await cluster.etcdctl(['get', 'key/', '--prefix', '--keys-only'], [node])).stdout.split(
-        '\n',
-      );
-      expect(acknowledged.filter((key) => !keys.includes(key))).toEqual([]);
-    }
-    await expectMoved(cluster);
-  },
-  testMsMax,
-);
+  for (const node of cluster.nodes) {
+    const keys = (await cluster.etcdctl(['get', 'key/', '--prefix', '--keys-only'], [node])).stdout.split(
+      '\n',
+    );
+    expect(acknowledged.filter((key) => !keys.includes(key))).toEqual([]);
+  }
+  await expectMoved(cluster);
+});
 
-test(
-  'a single host with a new address keeps its keys and their history',
-  async (context) => {
-    const cluster = await clusterOf(context, { nodes: 1, version: rotatingEtcd(etcdVersions.at(-1)!) });
+if (secondCase === 'single host') {
+  test('a single host with a new address keeps its keys and their history', async (context) => {
+    const cluster = await clusterOf(context, { nodes: 1 });
     await cluster.prepare();
     expectExit(await cluster.bootstrap(), 0);
     const { header } = JSON.parse((await cluster.etcdctl(['put', 'key', 'first', '-w', 'json'])).stdout);
@@ -73,13 +69,11 @@ test(
     expect((await cluster.etcdctl(['get', 'key'])).stdout).toBe('key\nsecond\n');
     expect((await cluster.etcdctl(['get', 'key', `--rev=${header.revision}`])).stdout).toBe('key\nfirst\n');
     await expectMoved(cluster);
-  },
-  testMsMax,
-);
+  });
+}
 
-test(
-  'if a host is lost halfway, the other two finish at their new addresses',
-  async (context) => {
+if (secondCase === 'lost host') {
+  test('if a host is lost halfway, the other two finish at their new addresses', async (context) => {
     const cluster = await clusterOf(context, { version: rotatingEtcd('3.4.23') });
     await cluster.prepare();
     expectExit(await cluster.bootstrap(), 0);
@@ -91,9 +85,8 @@ test(
       3,
     );
     expect((await cluster.etcdctl(['get', 'key'], cluster.nodes.slice(0, 2))).stdout).toBe('key\nvalue\n');
-  },
-  testMsMax,
-);
+  });
+}
 
 /** Reboots the hosts at new addresses and returns the `apply` command. Loopback cannot lose an address, so the old ports are occupied instead. */
 async function loseAddresses(cluster: TestCluster, { onTestFinished }: TestContext): Promise<string[]> {

@@ -1,4 +1,5 @@
 /** Settings are tested on a temporary etcd and against the real host before any member receives them. */
+
 import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -8,6 +9,11 @@ import { etcdBinaries } from '../support/etcd-binaries.js';
 import { expectExit, type TestCluster, type TestNode, testCluster, waitFor } from '../support/index.js';
 import { freePorts } from '../support/ports.js';
 import { processesOf } from '../support/process-table.js';
+import { rotating } from '../support/rotation.js';
+import { needs } from '../tools/needs.js';
+
+const isAvailable = needs('etcd 3.6.18');
+const otherVersion = rotating(['3.3.25', '3.4.23', '3.5.37', '3.7.5'] as const);
 
 let cluster: TestCluster;
 let node: TestNode;
@@ -39,7 +45,7 @@ const leftovers = () => [
 ];
 const metricsAt = (port: number) => `options: { ETCD_LISTEN_METRICS_URLS: "http://127.0.0.1:${port}" }`;
 
-describe('bootstrap', () => {
+describe.runIf(isAvailable)('bootstrap', () => {
   test.each([
     ['options: { ETCD_LOG_LEVEL: verbose }', /etcd0: etcd 3.6.18 exited: .*verbose/],
     ['options: { ETCD_MAX_TXN_OPS: 0 }', /etcd0: .*grant the lock.*: .*too many operations/],
@@ -49,21 +55,22 @@ describe('bootstrap', () => {
       'options: { ETCD_LISTEN_METRICS_URLS: "http://metrics.invalid:2381" }',
       /etcd0: cannot listen on .*expected http/,
     ],
-  ])('refuses %s before a member starts, and so does a dry run', async (settings, reason) => {
+  ])('refuses %s before a member starts', async (settings, reason) => {
     expectExit(await apply(settings), 0);
-    for (const flags of [[], ['--dry-run']]) {
-      const outcome = await cluster.bootstrap(...flags);
-      expectExit(outcome, 6);
-      expect(outcome.stderr).toMatch(reason);
-    }
+    expectExit(await cluster.bootstrap(), 6, reason);
     expect(cluster.record()).toBeUndefined();
     expect(leftovers()).toEqual([]);
   });
 
-  test.each(['3.3.25', '3.4.23', '3.5.37', '3.7.5'] as const)(
-    'tests valid settings on a temporary instance of etcd %s, and leaves nothing behind',
-    async (version) => {
-      await useBinary(etcdBinaries(version).etcd);
+  test('refuses invalid settings in a dry run too', async () => {
+    expectExit(await apply('quotaBackendBytes: 8192'), 0);
+    expectExit(await cluster.bootstrap('--dry-run'), 6, 'database space exceeded');
+  });
+
+  test.runIf(needs(`etcd ${otherVersion}`))(
+    `tests valid settings on a temporary instance of etcd ${otherVersion}, and leaves nothing behind`,
+    async () => {
+      await useBinary(etcdBinaries(otherVersion).etcd);
       expectExit(
         await apply(`quotaBackendBytes: 0, maxRequestBytes: 32768, ${metricsAt((await freePorts(1))[0]!)}`),
         0,
@@ -75,7 +82,7 @@ describe('bootstrap', () => {
     },
   );
 
-  test.each(['coordinator', 'agent'])(
+  test.each([rotating(['coordinator', 'agent'])])(
     'leaves nothing behind if the %s is killed while settings are tested on a temporary etcd',
     async (victim) => {
       const hanging = join(node.dir, 'hanging-etcd');
@@ -93,7 +100,7 @@ describe('bootstrap', () => {
   );
 });
 
-describe('apply on a running member', () => {
+describe.runIf(isAvailable)('apply on a running member', () => {
   let metrics: string;
 
   beforeAll(async () => {
@@ -128,6 +135,8 @@ describe('apply on a running member', () => {
     ['listenClient: [192.0.2.1]', 'the address is not on this host'],
     ['options: { ETCD_MAX_LEARNERS: 0 }', 'learner'],
     ['options: { ETCD_FEATURE_GATES: AllAlpha=true }', 'InitialCorruptCheck'],
+    ['options: { ETCD_MAX_TXN_OPS: many }', 'ETCD_MAX_TXN_OPS: invalid value "many"'],
+    ['options: { ETCD_NO_SUCH: 1 }', 'ETCD_NO_SUCH: flag provided but not defined'],
     ['quotaBackendBytes: 1000000', 'minimum quota'],
   ])('refuses the unusable setting %s with the reason, and changes nothing', async (settings, reason) => {
     expectExit(await apply(settings), 6, reason, 'nothing was changed');

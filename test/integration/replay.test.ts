@@ -22,6 +22,7 @@ import {
   type TestCluster,
   waitFor,
 } from '../support/index.js';
+import { rotatingSample } from '../support/rotation.js';
 import {
   bootstrapArchived,
   segmentsOf,
@@ -34,7 +35,7 @@ import { type EtcdCredentials, etcdCredentials } from '../worlds/loopback/etcd-a
 import { wipe } from '../worlds/loopback/faults.js';
 
 const version = rotatingEtcd('3.7.5', '3.4.23', '3.6.18', '3.5.37');
-const targets = Number(process.env.ETCD_AGENT_TEST_TARGETS ?? 7);
+const requestedTargets = process.env.ETCD_AGENT_TEST_TARGETS;
 const { withPointInTime } = await import(
   join(root, 'coordinator/dist/operations/backup/history/point-in-time.js')
 );
@@ -100,7 +101,7 @@ test(`etcd ${version}: a replay matches every key, user, role and hash despite e
   const put = async (): Promise<string> =>
     (await eventually(() => gateway.call('kv/put', { key: base64('/marker') }))).header.revision;
   // A new member receives a snapshot instead of the log only if it is more than 5,000 entries behind.
-  for (let batch = 0; batch < 100; batch++) await Promise.all(Array.from({ length: 64 }, put));
+  for (let batch = 0; batch < 88; batch++) await Promise.all(Array.from({ length: 64 }, put));
 
   const random = seeded(Date.now());
   const stop = new AbortController();
@@ -150,7 +151,7 @@ test(`etcd ${version}: a replay matches every key, user, role and hash despite e
     () => wipe(wiped, 'killed').then(() => eventually(() => gateways[2]!.call('kv/range', { key: 'AA==' }))),
   ];
   const expected: Awaited<ReturnType<typeof stateAt>>[] = [];
-  for (let round = 0; round < targets; round++) {
+  for (let round = 0; round < Number(requestedTargets ?? disturbances.length); round++) {
     await disturbances[round < disturbances.length ? round : round % 5]!(`user${round}`);
     await sleep(random() * 1_000);
     expected.push(
@@ -167,5 +168,8 @@ test(`etcd ${version}: a replay matches every key, user, role and hash despite e
   expect((await cluster.must(['events', '-o', 'json'])).stdout).toContain('archive has a gap');
   expect(new Set(segmentsOf(wiped).map((path) => statSync(path).mode & 0o777))).toEqual(new Set([0o600]));
   expect(expected[0]).toMatchObject({ users: [['user0', undefined]] });
-  for (const state of expected) expect(await replayedState(cluster, state.revision)).toEqual(state);
+  // The last state may replay from the wiped member's new snapshot. The one before it needs the whole log.
+  const sample = [...rotatingSample(expected.slice(0, -2), 4), ...expected.slice(-2)];
+  for (const state of requestedTargets === undefined ? sample : expected)
+    expect(await replayedState(cluster, state.revision)).toEqual(state);
 }, 1_800_000);

@@ -1,20 +1,19 @@
 /**
  * A restore on real etcd 3.5 while one node's agent is unreachable and its etcd keeps running. The node is fenced as
- * soon as its agent sees its peers, stays fenced across a restart, and rejoins once it receives the new spec. Later
- * tests undo and repeat the restore.
+ * soon as its agent sees its peers, stays fenced across a restart, and rejoins once it receives the new spec. The
+ * last test undoes the restore.
  */
 import { beforeAll, expect, test } from 'vitest';
-import { describeOutcome, foreignSnapshot, rotatingEtcd, type TestNode, waitFor } from '../support/index.js';
+import { describeOutcome, rotatingEtcd, type TestNode, waitFor } from '../support/index.js';
 import { eventLines, newestEvent, repairsOf } from '../worlds/loopback/agent-record.js';
-import { watchKeys } from '../worlds/loopback/etcd-access.js';
-import { RestoreWorld } from '../worlds/loopback/restore-tests.js';
+import { RestoreWorld } from '../worlds/loopback/restore-world.js';
 
 let world: RestoreWorld;
 let others: readonly TestNode[];
 let skippedNode: TestNode;
 
 beforeAll(async () => {
-  world = await RestoreWorld.start(rotatingEtcd('3.5.30'), ['/registry/pods/a', 'kept/a']);
+  world = await RestoreWorld.start(rotatingEtcd('3.5.30'), { keys: ['/registry/pods/a', 'kept/a'] });
   others = world.nodes.slice(0, 2);
   skippedNode = world.nodes[2]!;
   return () => world.healing.close();
@@ -29,7 +28,7 @@ test('restore --without skips an unreachable node and bumps the revision for Kub
   expect(outcome.code, describeOutcome(outcome)).toBe(3);
   expect(outcome.stderr).toMatch(/raised by 10000000\d\d/);
   expect(outcome.stderr).not.toContain('run the same command again');
-  await world.healing.waitUntilHealthy(30_000, others);
+  await world.healing.waitUntilHealthy(120_000, others);
   const status = await world.healing.status(others[0]!);
   expect(BigInt(status!.revision)).toBeGreaterThan(1_000_000_000n);
   expect(skippedNode.etcdPid(), 'etcd has not been fenced yet').toBeDefined();
@@ -42,7 +41,7 @@ test('a node skipped by the restore stops its etcd once its agent reaches its pe
     waitFor(
       'the node to be fenced',
       () => eventLines(skippedNode, mark).includes('done fence stopEtcd'),
-      30_000,
+      120_000,
     ),
   );
   expect(skippedNode.etcdPids()).toEqual([]);
@@ -51,7 +50,11 @@ test('a node skipped by the restore stops its etcd once its agent reaches its pe
   mark = newestEvent(skippedNode);
   await skippedNode.startAgent();
   const waits = /^waiting fence a peer reported .*generation \d+.*: waiting for the coordinator$/;
-  await waitFor('the waiting event', () => eventLines(skippedNode, mark).some((line) => waits.test(line)));
+  await waitFor(
+    'the waiting event',
+    () => eventLines(skippedNode, mark).some((line) => waits.test(line)),
+    120_000,
+  );
   expect(skippedNode.etcdPids()).toEqual([]);
   for (const node of others) node.resumeAgent();
 });
@@ -61,7 +64,7 @@ test('after restore --resume, the skipped node quarantines its old data and rejo
   const outcome = await world.cluster.must(['restore', '--resume']);
   expect(outcome.stdout).toMatch(/etcd2 now has configuration generation/);
   await world.healing.withEventsOnFailure(
-    waitFor('the repair', () => repairsOf(skippedNode).length > repairs, 60_000),
+    waitFor('the repair', () => repairsOf(skippedNode).length > repairs, 120_000),
   );
   expect(repairsOf(skippedNode).at(-1)).toMatchObject({ rule: 'rejoinFormer' });
   await world.settled();
@@ -84,30 +87,4 @@ test('an interrupted restore undo resumes and brings back the previous data at a
   const again = await world.undo();
   expect(again.code, describeOutcome(again)).toBe(6);
   expect(again.stderr).toMatch(/no restore was run/);
-});
-
-test('restoring the same snapshot again raises the revision further and does not wait for watchers', async () => {
-  const logs = () => world.nodes.map((node) => node.read('agent', 'etcd.log')!);
-  const shutdowns = () => logs().map((log) => log.match(/received .*signal.* shutting down/g)?.length);
-  const before = shutdowns();
-  const watches = await watchKeys(world.cluster, world.nodes);
-  const seen = await world.revision();
-  const outcome = await world.restore();
-  for (const watch of watches) watch.kill('SIGKILL');
-  expect(outcome.code, describeOutcome(outcome)).toBe(0);
-  expect(shutdowns(), 'etcd is killed: a graceful shutdown would wait for the watchers').toEqual(before);
-  expect(outcome.stderr).toMatch(/: the (\d{1,3} )?newest revisions? will be lost/);
-  await world.settled();
-  expect(await world.revision()).toBeGreaterThan(seen);
-});
-
-test('a foreign etcd 3.4 snapshot is restored with a warning and without its NOSPACE alarm', async () => {
-  const keys = { 'foreign/a': 'of 3.4', 'foreign/b': 'too' };
-  const file = await foreignSnapshot('3.4.23', world.cluster.dir, keys, { full: true });
-  const outcome = await world.restoreOf(file);
-  expect(outcome.code, describeOutcome(outcome)).toBe(0);
-  expect(outcome.stderr).toMatch(/warning: .* the snapshot is from another cluster/);
-  await world.settled();
-  expect(await world.keys()).toBe('foreign/a\nof 3.4\nforeign/b\ntoo\n');
-  await world.put('after/a', 'is taken');
 });

@@ -2,7 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { beforeAll, expect, test } from 'vitest';
 import { expectExit, rotatingEtcd } from '../support/index.js';
-import { RestoreWorld } from '../worlds/loopback/restore-tests.js';
+import { watchKeys } from '../worlds/loopback/etcd-access.js';
+import { RestoreWorld } from '../worlds/loopback/restore-world.js';
 
 let world: RestoreWorld;
 let lease = '';
@@ -13,7 +14,7 @@ const planOf = async (argument: string) =>
   JSON.parse((await world.cluster.must(['restore', argument, '--dry-run', '-o', 'json'])).stdout);
 
 beforeAll(async () => {
-  world = await RestoreWorld.start(rotatingEtcd('3.4.23', '3.7.5'));
+  world = await RestoreWorld.start(rotatingEtcd('3.4.23', '3.7.5'), { nodes: 1 });
   lease = (await world.etcdctl('lease', 'grant', '3600')).split(' ')[1]!;
   return () => world.healing.close();
 });
@@ -80,4 +81,15 @@ test('an interrupted --exact restore is not resumed without that option, and its
   expectExit(await world.restore(), 6, 'started with --exact', 'restore undo');
   expectExit(await world.undo(), 0);
   expect(await get('/service/db/leader')).toBe('pg2');
+});
+
+test('a restore kills etcd, because a graceful shutdown would wait for watchers', async () => {
+  const shutdowns = () =>
+    world.nodes[0]!.read('agent', 'etcd.log')!.match(/received .*signal.* shutting down/g);
+  const before = shutdowns();
+  const watches = await watchKeys(world.cluster, world.nodes);
+  const outcome = await world.restore();
+  for (const watch of watches) watch.kill('SIGKILL');
+  expectExit(outcome, 0);
+  expect(shutdowns()).toEqual(before);
 });

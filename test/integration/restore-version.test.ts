@@ -1,11 +1,33 @@
-/** Rolling back from etcd 3.5 to 3.4 with the commands in docs/guides/upgrade.md. */
+/** Restores and replays across etcd versions, including the rollback to 3.4 in docs/guides/upgrade.md. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { type EtcdVersion, etcdArchive, expectExit, type TestCluster } from '../support/index.js';
+import {
+  clusterOf,
+  describeOutcome,
+  type EtcdVersion,
+  etcdArchive,
+  expectExit,
+  foreignSnapshot,
+  rotatingEtcd,
+  type TestCluster,
+} from '../support/index.js';
+import { needs } from '../tools/needs.js';
+import {
+  bootstrapArchived,
+  continuous,
+  etcdctl,
+  pasteUndo,
+  put,
+  valuesUnder,
+  waitForWindows,
+  windowsOf,
+} from '../worlds/history/archived-cluster.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
+import { RestoreWorld } from '../worlds/loopback/restore-world.js';
 
-const [older, newer] = ['3.4.23', '3.5.30'] as const;
+const older = '3.4.23';
+const newer = '3.5.30';
 const confirmed = ['--yes', '--confirm', 'test'];
 
 test('restoring a pre-upgrade snapshot returns to the older etcd version in the topology, and restore undo returns to the newer one', async ({
@@ -14,14 +36,14 @@ test('restoring a pre-upgrade snapshot returns to the older etcd version in the 
   const topologies = new Map<EtcdVersion, string>();
   const arrange = (made: TestCluster) => {
     for (const node of made.nodes) node.configure({ etcdBinary: 'auto' });
-    for (const version of [older, newer]) {
+    for (const version of [older, newer] as const) {
       const { file, sha256 } = etcdArchive(made.dir, version);
       const install = `etcd: { install: { from: file, file: "${file}", sha256: "${sha256}" },`;
       topologies.set(version, readFileSync(made.topologyFile, 'utf8').replace('etcd: {', install));
     }
     made.writeTopology(topologies.get(older)!);
   };
-  const world = await HealingWorld.start({ version: older, arrange });
+  const world = await HealingWorld.start({ version: older, nodes: 1, arrange });
   onTestFinished(() => world.close());
   const { cluster, nodes } = world;
   const run = (args: readonly string[]) => cluster.must(args, { timeoutMs: 300_000 });
@@ -62,7 +84,67 @@ test('restoring a pre-upgrade snapshot returns to the older etcd version in the 
   const undone = await run(['restore', 'undo', '--exact', ...confirmed]);
   expect(undone.stderr).toContain('cannot compare the leased keys');
   await expectCluster(newer, 'after');
-}, 600_000);
+});
+
+test('a foreign etcd 3.4 snapshot is restored with a warning and without its NOSPACE alarm', async (context) => {
+  const world = await RestoreWorld.start(rotatingEtcd('3.5.30'), { nodes: 1 });
+  context.onTestFinished(() => world.healing.close());
+  const keys = { 'foreign/a': 'of 3.4', 'foreign/b': 'too' };
+  const file = await foreignSnapshot('3.4.23', world.cluster.dir, keys, { full: true });
+  const outcome = await world.restoreOf(file);
+  expect(outcome.code, describeOutcome(outcome)).toBe(0);
+  expect(outcome.stderr).toMatch(/warning: .* the snapshot is from another cluster/);
+  await world.settled();
+  expect(await world.keys()).toBe('foreign/a\nof 3.4\nforeign/b\ntoo\n');
+  await world.put('after/a', 'is taken');
+});
+
+test.runIf(needs('etcd 3.5.37', 'etcd 3.6.18'))('a replay continues across an upgrade', async (context) => {
+  const cluster = await clusterOf(context, { version: '3.5.37', nodes: 1 });
+  const install = (version: '3.5.37' | '3.6.18') => {
+    const { file, sha256 } = etcdArchive(cluster.dir, version);
+    return `install: { from: file, file: ${file}, sha256: "${sha256}" },`;
+  };
+  cluster.nodes[0]!.configure({ etcdBinary: 'auto' });
+  await bootstrapArchived(cluster, install('3.5.37'));
+  const [window] = await windowsOf(cluster);
+  await put(cluster, '/app/old', 'old');
+  cluster.writeTopology(
+    cluster.topologyText().replace('etcd: {', `etcd: { ${install('3.6.18')}`) + continuous,
+  );
+  await cluster.must(['apply', '-f', cluster.topologyFile, '--converge', ...confirmed], { cwd: cluster.dir });
+  const revision = await put(cluster, '/app/new', 'new');
+  await waitForWindows(cluster, await put(cluster, '/app/new', 'too late'));
+  expectExit(
+    await cluster.coordinator(['restore', window!.snapshot, '--until', String(revision), ...confirmed]),
+    0,
+    'etcd 3.6.18',
+  );
+  expect(await valuesUnder(cluster, '/app/')).toEqual(['new', 'old']);
+});
+
+test.runIf(needs('etcd 3.3.25'))(
+  'etcd 3.3 refuses snapshots.continuous, but can undo a delete from its own history',
+  async (context) => {
+    const cluster = await clusterOf(context, { version: '3.3.25', nodes: 1 });
+    const apply = (snapshots: string) => {
+      cluster.writeTopology(cluster.topologyText() + snapshots);
+      return cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes']);
+    };
+    await cluster.prepare();
+    await apply(continuous);
+    const refused = await cluster.bootstrap();
+    expectExit(refused, 6);
+    expect(refused.stdout + refused.stderr).toContain('supports etcd 3.4 to 3.7, not 3.3.25');
+    await apply('');
+    expectExit(await cluster.bootstrap(), 0);
+    expectExit(await apply(continuous), 6, 'not 3.3.25');
+    await put(cluster, '/app/a');
+    await etcdctl(cluster, 'del', '/app/a');
+    expectExit(await pasteUndo(await cluster.must(['data', 'log', '/app/'])), 0);
+    expect(await valuesUnder(cluster, '/app/')).toHaveLength(1);
+  },
+);
 
 function documentedCommands(values: Readonly<Record<string, string>>): string[][] {
   const page = readFileSync(new URL('../../docs/guides/upgrade.md', import.meta.url), 'utf8');

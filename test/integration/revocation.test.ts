@@ -1,6 +1,6 @@
 /** etcd keeps rejecting revoked application, node and operator certificates, whichever copy of the state is used. */
+
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { get } from 'node:https';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import {
@@ -13,7 +13,10 @@ import {
   type TestNode,
   testCluster,
 } from '../support/index.js';
-import { hasRelease, releasedPrograms } from '../support/releases.js';
+import { releasedPrograms } from '../support/releases.js';
+import { rotating } from '../support/rotation.js';
+import { needs } from '../tools/needs.js';
+import { acceptsTls } from '../worlds/loopback/client-access.js';
 
 let cluster: TestCluster;
 const options = {
@@ -55,13 +58,10 @@ function accepting(
   all: readonly Credentials[],
   { nodes }: Pick<TestCluster, 'nodes'> = cluster,
 ): Promise<number[]> {
-  const answers = (node: TestNode, { cert, key, isPeer }: Credentials) =>
-    new Promise<boolean>((resolve) => {
-      const ca = readFileSync(join(node.confDir, isPeer ? 'peer-ca.pem' : 'etcd-root-ca.pem'));
-      get(`${isPeer ? node.peerURL : node.clientURL}/version`, { ca, cert, key, agent: false }, (response) =>
-        resolve(response.resume().statusCode === 200),
-      ).on('error', () => resolve(false));
-    });
+  const answers = (node: TestNode, { cert, key, isPeer }: Credentials) => {
+    const ca = node.read('etc', isPeer ? 'peer-ca.pem' : 'etcd-root-ca.pem')!;
+    return acceptsTls(isPeer ? node.peerURL : node.clientURL, { ca, cert, key });
+  };
   return Promise.all(
     all.map(
       async (each) => (await Promise.all(nodes.map((node) => answers(node, each)))).filter(Boolean).length,
@@ -93,7 +93,7 @@ test('commands run from an outdated copy of the state directory do not undo a ce
   expect(await accepting(all)).toEqual([0, 0, 3]);
 });
 
-test.runIf(hasRelease('9bfa68d'))(
+test.runIf(needs('release 9bfa68d'))(
   "the previous release's coordinator with an outdated state does not undo a revocation",
   async () => {
     const { coordinator } = await releasedPrograms('9bfa68d');
@@ -146,31 +146,38 @@ test("certs revoke --operator replaces the operator's key, even if run from a co
   }
 });
 
-test.runIf(hasRelease('9bfa68d'))(
-  'with agents of the previous release, importing an outdated state export does not undo a certificate revocation',
-  async (context) => {
-    const older = await clusterOf(context, options);
-    const { agent } = await releasedPrograms('9bfa68d');
-    for (const node of older.nodes) node.agentProgram = agent;
-    await older.prepare();
-    expectExit(await older.bootstrap(), 0);
-    const app = await application(older, 'app');
-    await older.must(['state', 'export', ...sealed('older-export')]);
-    await older.must(['certs', 'revoke', 'app', '--yes']);
-    const imported = { stateDir: join(older.dir, 'imported') };
-    await older.must(['state', 'import', ...sealed('older-export')], imported);
-    await older.must(['restart', 'etcd0', '--yes'], imported);
-    expectExit(
-      await older.coordinator(['certs', 'revoke', '--operator', '--yes'], imported),
-      6,
-      'newer etcd-agent',
-    );
-    expect(await accepting([app], older)).toEqual([0]);
+if (rotating([false, true, false]))
+  test.runIf(needs('release 9bfa68d'))(
+    'with agents of the previous release, importing an outdated state export does not undo a certificate revocation',
+    async (context) => {
+      await cluster.close();
+      const older = await clusterOf(context, options);
+      const passphrase = join(older.dir, 'passphrase');
+      writeFileSync(passphrase, 'correct horse battery staple\n');
+      const exported = [join(older.dir, 'export'), '--passphrase-file', passphrase];
+      const { agent } = await releasedPrograms('9bfa68d');
+      for (const node of older.nodes) node.agentProgram = agent;
+      await older.prepare();
+      expectExit(await older.bootstrap(), 0);
+      const app = await application(older, 'app');
+      await older.must(['state', 'export', ...exported]);
+      await older.must(['certs', 'revoke', 'app', '--yes']);
+      const imported = { stateDir: join(older.dir, 'imported') };
+      await older.must(['state', 'import', ...exported], imported);
+      await older.must(['restart', 'etcd0', '--yes'], imported);
+      expectExit(
+        await older.coordinator(['certs', 'revoke', '--operator', '--yes'], imported),
+        6,
+        'newer etcd-agent',
+      );
+      expect(await accepting([app], older)).toEqual([0]);
 
-    // Such an agent does not report its own client certificate.
-    rmSync(join(older.stateDir, 'ca', 'ledger.json'));
-    const node = older.node('etcd2');
-    expectExit(await older.coordinator([...removal(older, node), '--yes']), 0, 'keeps access to etcd');
-    expect(await accepting([app, ...ofNode(node)], { nodes: older.nodes.slice(0, 2) })).toEqual([0, 0, 0, 2]);
-  },
-);
+      // Such an agent does not report its own client certificate.
+      rmSync(join(older.stateDir, 'ca', 'ledger.json'));
+      const node = older.node('etcd2');
+      expectExit(await older.coordinator([...removal(older, node), '--yes']), 0, 'keeps access to etcd');
+      expect(await accepting([app, ...ofNode(node)], { nodes: older.nodes.slice(0, 2) })).toEqual([
+        0, 0, 0, 2,
+      ]);
+    },
+  );

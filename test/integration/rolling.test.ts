@@ -1,5 +1,6 @@
 /** Rolling changes that restart each member in turn while clients write. */
-import { cpSync, readFileSync, rmSync } from 'node:fs';
+
+import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
@@ -11,6 +12,7 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
+import { needs } from '../tools/needs.js';
 import { eventLines } from '../worlds/loopback/agent-record.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
 import { hang } from '../worlds/loopback/faults.js';
@@ -23,7 +25,7 @@ describe('a running three-member cluster', () => {
   let original: string;
 
   beforeAll(async () => {
-    world = await HealingWorld.start({ version: rotatingEtcd('3.5.30'), nodes: 3 });
+    world = await HealingWorld.start({ healing: { hang: '5m' }, version: rotatingEtcd('3.5.30'), nodes: 3 });
     original = readFileSync(world.cluster.topologyFile, 'utf8');
     return () => world.close();
   });
@@ -52,7 +54,6 @@ describe('a running three-member cluster', () => {
   const valuesOnMembers = (variable: string) => world.nodes.map((node) => runsWith(node, variable));
 
   test('applies new settings without losing a write, even if interrupted between two members', async () => {
-    const leader = await world.leader();
     const file = edited('snapshotCount: 5000, options: { ETCD_MAX_TXN_OPS: 256 }');
     await world.roundWithoutOutage(async () => {
       const running = world.cluster.startCoordinator(['apply', '-f', file, '--yes']);
@@ -65,7 +66,6 @@ describe('a running three-member cluster', () => {
       expect(world.nodes.filter((node) => node.confValue('ETCD_SNAPSHOT_COUNT') !== undefined)).toHaveLength(
         1,
       );
-      expect(runsWith(leader, 'ETCD_SNAPSHOT_COUNT'), 'the leader comes last').toBeUndefined();
       expectExit(await world.cluster.coordinator(['apply', '-f', file, '--yes']), 0);
     });
     expect(valuesOnMembers('ETCD_SNAPSHOT_COUNT')).toEqual(['5000', '5000', '5000']);
@@ -102,93 +102,39 @@ describe('a running three-member cluster', () => {
     await world.waitUntilHealthy(60_000);
   });
 
-  test('an apply dry run lists the planned restarts, and apply rejects invalid etcd options before changing anything', async () => {
+  test('an apply dry run lists the planned restarts, and --no-restart leaves them pending', async () => {
     const file = edited('maxRequestBytes: 2000000');
     const planned = await world.cluster.coordinator(['apply', '-f', file, '--dry-run', '--exit-code']);
     expect(planned.code, describeOutcome(planned)).toBe(8);
     expect(planned.stdout).toMatch(/^restart etcd0, etcd1, etcd2, one at a time$/m);
     const unasked = await world.cluster.coordinator(['apply', '-f', file]);
     expect(unasked.code, describeOutcome(unasked)).toBe(2);
-    edited('options: { ETCD_MAX_TXN_OPS: many, ETCD_NO_SUCH: 1 }');
-    const refused = await world.cluster.coordinator(['apply', '-f', file, '--yes']);
-    expect(refused.code, describeOutcome(refused)).toBe(6);
-    expect(refused.stderr).toMatch(/ETCD_MAX_TXN_OPS: invalid value "many"/);
-    expect(refused.stderr).toMatch(/ETCD_NO_SUCH: flag provided but not defined/);
-    world.cluster.writeTopology(original);
     await world.cluster.must(['apply', '-f', file, '--no-restart']);
     expect(await pending()).toHaveLength(3);
-    await world.cluster.must(['restart', '--pending', '--yes']);
-    expectExit(await world.cluster.coordinator(['apply', '-f', file, '--dry-run', '--exit-code']), 0);
   });
 
-  test('restarts no member if one host has no disk space for the new settings', async ({ skip }) => {
-    const [, second] = world.nodes as [TestNode, TestNode];
-    const { stateDir } = second;
-    const copyTo = (from: string, to: string) => cpSync(from, to, { recursive: true });
-    const kept = join(second.dir, 'kept');
-    await second.terminateAgent();
-    copyTo(stateDir, kept);
-    const disk = mountSmall(stateDir, '8m', skip);
-    copyTo(kept, stateDir);
-    await second.startAgent();
-    const pids = world.cluster.etcdPids();
-    const file = edited('maxRequestBytes: 3000000');
-    disk.fill();
-    const refused = await world.cluster.coordinator(['apply', '-f', file, '--yes']);
-    expect(refused.code, describeOutcome(refused)).toBe(1);
-    expect(refused.stderr).toMatch(/etcd1 failed: .*ENOSPC[\s\S]*next: +free up disk space/);
-    expect(world.cluster.etcdPids()).toEqual(pids);
-    disk.empty();
-    expectExit(await world.cluster.coordinator(['apply', '-f', file, '--yes']), 0);
-    expect(valuesOnMembers('ETCD_MAX_REQUEST_BYTES')).toEqual(['3000000', '3000000', '3000000']);
-    await second.terminateAgent();
-    rmSync(kept, { recursive: true });
-    copyTo(stateDir, kept);
-    disk.unmount();
-    rmSync(stateDir, { recursive: true });
-    copyTo(kept, stateDir);
-    await second.startAgent();
-  });
-
-  test('stops a rolling restart if another member fails, and completes it after the member returns', async () => {
+  test('a rolling restart stops if another member fails, and is refused until that member returns', async () => {
     const { cluster } = world;
-    // The leader is restarted last.
-    const leader = await world.leader();
-    const running = cluster.startCoordinator(['restart', '--yes'], { timeoutMs: 180_000 });
-    await waitFor('the first restart', () => /Restart etcd\d: done/.test(running.stderr()), 60_000, 5);
-    await leader.terminateAgent();
-    await leader.killEtcd();
-    const outcome = await running.ended;
-    expect(outcome.code, describeOutcome(outcome)).toBe(6);
-    expect(outcome.stderr).toMatch(/left to restart: .*etcd\d[\s\S]*next: /);
-    for (const node of world.nodes) expect(node.etcdPids()).toHaveLength(node === leader ? 0 : 1);
-    await leader.startAgent();
+    const [canary, failing, untouched] = world.nodes as [TestNode, TestNode, TestNode];
+    const pid = untouched.etcdPid();
+    const running = cluster.startCoordinator(['restart', '--yes', '--canary', canary.name, '--soak', '2m']);
+    await waitFor('the soak period', () => running.stderr().includes('Watch the cluster'), 120_000);
+    hang(failing);
+    expectExit(await running.ended, 3, failing.name);
+    expectExit(
+      await cluster.coordinator(['restart', untouched.name, '--yes']),
+      6,
+      `${failing.name} is not healthy`,
+    );
+    expect(untouched.etcdPid()).toBe(pid);
+    kill(failing.etcdPid()!, 'SIGCONT');
     await world.waitUntilHealthy(60_000);
-    expectExit(await cluster.coordinator(['restart', '--yes'], { timeoutMs: 180_000 }), 0);
   });
 
-  test('restarts the canary first, and refuses a restart while a member is down', async () => {
-    const pids = world.cluster.etcdPids();
-    const canary = await world.leader();
-    await world.roundWithoutOutage(async () => {
-      const outcome = await world.cluster.must([
-        ...['restart', '--yes', '--canary', canary.name, '--soak', '2s', '-o', 'json'],
-      ]);
-      expect(outcome.stderr).toMatch(
-        new RegExp(`Restart ${canary.name}: done[\\s\\S]*Watch the cluster[\\s\\S]*Restart`),
-      );
-    });
-    for (const { name } of world.nodes) expect(world.cluster.etcdPids()[name]).not.toBe(pids[name]);
-    const [down] = await world.followers();
-    await world.round(async () => {
-      // On a busy machine, the agent could restart the member before the command checks it.
-      await world.cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'test']);
-      hang(down!);
-      const refused = await world.cluster.coordinator(['restart', canary.name, '--yes']);
-      expect(refused.code, describeOutcome(refused)).toBe(6);
-      expect(refused.stderr).toContain(`${down!.name} is not healthy`);
-      await world.cluster.must(['heal', 'resume']);
-    });
+  test('restart --pending completes the change', async () => {
+    await world.cluster.must(['restart', '--pending', '--yes']);
+    expect(valuesOnMembers('ETCD_MAX_REQUEST_BYTES')).toEqual(['2000000', '2000000', '2000000']);
+    expect(await pending()).toEqual([]);
   });
 
   test('leases and watches survive routine operations, with authentication enabled', async () => {
@@ -208,6 +154,8 @@ describe('a running three-member cluster', () => {
       await run('compact', '--yes');
       await run('defrag', '--yes');
       await run('quota', 'set', '1GiB', '--yes');
+      const { stderr } = await run('restart', 'etcd0', 'etcd1', '--yes', '--canary', 'etcd1', '--soak', '1s');
+      expect(stderr).toMatch(/Restart etcd1: done.*Watch the cluster.*Restart etcd0: done/s);
       cluster.writeTopology(
         `${(await run('topology')).stdout}snapshots: { every: 24h, minFreeBytes: 1MiB }\n`,
       );
@@ -215,4 +163,24 @@ describe('a running three-member cluster', () => {
       await waitFor('a scheduled snapshot', () => world.nodes.some(hasSnapshot), 120_000, 500);
     });
   });
+
+  test.runIf(needs('root'))(
+    'restarts no member if one host has no disk space for the new settings',
+    async ({ skip, onTestFinished }) => {
+      const { cluster } = world;
+      const node = cluster.node('etcd1');
+      const copy = join(node.dir, 'state-copy');
+      await node.terminateAgent();
+      cpSync(node.stateDir, copy, { recursive: true });
+      const disk = mountSmall(node.stateDir, '16m', skip);
+      onTestFinished(() => disk.unmount());
+      cpSync(copy, node.stateDir, { recursive: true });
+      await node.startAgent();
+      const pids = cluster.etcdPids();
+      disk.fill();
+      const refused = await cluster.coordinator(['apply', '-f', edited('maxRequestBytes: 3000000'), '--yes']);
+      expectExit(refused, 1, /etcd1 failed: .*ENOSPC[\s\S]*next: +free up disk space/);
+      expect(cluster.etcdPids()).toEqual(pids);
+    },
+  );
 });

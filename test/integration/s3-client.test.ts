@@ -15,19 +15,16 @@ import {
   rcloneEnvironment,
   rcloneProgram,
   type S3Server,
-  s3Missing,
-  s3NotRun,
   startS3Server,
   virtualHostDomain,
 } from '../support/s3-server.js';
+import { needs } from '../tools/needs.js';
 
 const { Bucket, downloadSnapshot, listSnapshots, probeBucket, snapshotKeys, uploadSnapshot } = offsite;
 const small = Buffer.from('content');
 const multipartBytes = 9 * 2 ** 20;
 
-if (s3Missing) test.skip(s3NotRun('the S3 client'));
-
-describe.skipIf(s3Missing)('the S3 client', () => {
+describe.runIf(needs('s3'))('the S3 client', () => {
   let s3: S3Server;
   let dir: string;
   let key: { identity: string; recipient: string };

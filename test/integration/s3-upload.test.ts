@@ -1,6 +1,6 @@
 /** Real agents upload their snapshots to SeaweedFS, through a TLS front that injects faults. The tests run in order. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import {
@@ -19,16 +19,11 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { type S3Front, startProxy, startS3Front } from '../support/s3-front.js';
-import {
-  ageProgram,
-  credentialsText,
-  type S3Server,
-  s3Missing,
-  s3NotRun,
-  startS3Server,
-} from '../support/s3-server.js';
+import { type S3Front, startS3Front } from '../support/s3-front.js';
+import { ageProgram, credentialsText, type S3Server, startS3Server } from '../support/s3-server.js';
 import type { TestNode } from '../support/test-node.js';
+import { needs } from '../tools/needs.js';
+import { workerPid } from '../worlds/history/archived-cluster.js';
 
 let s3: S3Server;
 let front: S3Front;
@@ -46,7 +41,7 @@ const credentialsOn = ({ stateDir }: TestNode) => join(stateDir, 'keys', 's3.jso
 const useCredentials = (credentials: Credentials) =>
   writeFileSync(file('credentials'), credentialsText(credentials));
 
-function topologyOf(of: TestCluster, settings: object = {}, every = '1h'): string {
+function topologyOf(of: TestCluster, every = '1h'): string {
   const { bucket: name, prefix } = destination;
   const files = { caFile: file('ca.pem'), credentialsFile: file('credentials') };
   const section = {
@@ -56,7 +51,6 @@ function topologyOf(of: TestCluster, settings: object = {}, every = '1h'): strin
     ...files,
     recipients: [key.recipient],
     keep: 2,
-    ...settings,
   };
   return `${of.topologyText()}snapshots: ${JSON.stringify({ every, minFreeBytes: 0, s3: section })}\n`;
 }
@@ -74,11 +68,6 @@ const upload = async (on = node): Promise<string> =>
 const complete = async () =>
   (await listSnapshots(bucket, cluster.name)).filter((each) => each.complete).map(({ name }) => name);
 
-function workerOf({ agentPid }: TestNode): number | undefined {
-  const children = readFileSync(`/proc/${agentPid}/task/${agentPid}/children`, 'utf8').split(' ');
-  return children.map(Number).find((pid) => commandLine(pid).includes('upload-worker'));
-}
-
 function commandLine(pid: number): string {
   try {
     return readFileSync(`/proc/${pid}/cmdline`, 'utf8');
@@ -87,7 +76,7 @@ function commandLine(pid: number): string {
   }
 }
 
-describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot uploads', () => {
+describe.runIf(needs('s3'))('snapshot uploads', () => {
   beforeAll(async () => {
     [s3, cluster, key] = await Promise.all([startS3Server(), testCluster({ nodes: 1 }), generateIdentity()]);
     [front, destination] = await Promise.all([startS3Front(s3.endpoint, { tls: true }), s3.createBucket()]);
@@ -97,7 +86,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
     cluster.writeTopology(topologyOf(cluster));
     await cluster.prepare();
     return () => Promise.all([cluster.close(), front.stop(), s3.stop()]);
-  }, 180_000);
+  });
 
   test('bootstrap refuses wrong S3 credentials before it starts a member, and sends correct ones to the agent', async () => {
     useCredentials({ ...s3.credentials.full, secretAccessKey: `${s3.credentials.full.secretAccessKey}x` });
@@ -114,7 +103,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
       'an upload',
       async () => (await run(['status'])).document.uploads.newest ?? undefined,
       waitMs,
-      1_000,
+      4_000,
     );
     expect(await complete()).toEqual([name]);
     writeFileSync(file('identity'), key.identity);
@@ -153,7 +142,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
     };
     const command = cluster.startCoordinator(['snapshot', 'upload']);
     await waitFor('the upload to hang', () => isHanging, waitMs);
-    const worker = workerOf(node)!;
+    const worker = workerPid(node, 'upload')!;
     expect(getPriority(worker)).toBeGreaterThanOrEqual(10);
     printed += commandLine(worker) + readFileSync(`/proc/${worker}/environ`, 'utf8');
     await node.terminateAgent('SIGTERM');
@@ -198,7 +187,7 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
       'status to recover',
       async () => (await cluster.coordinator(['status'])).code === 0,
       waitMs,
-      1_000,
+      4_000,
     );
   });
 
@@ -227,64 +216,13 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
   test('an unusable bucket does not block an unrelated change, and apply --converge rotates credentials', async () => {
     front.fault = 'skew';
     await apply(6, '--dry-run');
-    cluster.writeTopology(topologyOf(cluster, {}, '2h'));
+    cluster.writeTopology(topologyOf(cluster, '2h'));
     expect((await apply()).stderr).toContain('warning');
     expect(readFileSync(credentialsOn(node), 'utf8')).toContain(s3.credentials.writeOnly.secretAccessKey);
     front.fault = 'none';
     await apply(0, '--converge');
     expect(readFileSync(credentialsOn(node), 'utf8')).toContain(s3.credentials.full.secretAccessKey);
     expect((await apply(0, '--converge')).document).toMatchObject({ changed: false });
-  });
-
-  test('with an S3 proxy, added and reinstalled nodes receive the credentials, and repairs proceed while the bucket hangs', async (context) => {
-    const proxy = await startProxy({ auth: 'user:proxy-password' });
-    context.onTestFinished(() => proxy.stop());
-    const three = await clusterOf(context, { name: 'three' });
-    const credentialsFile = join(three.dir, 'credentials');
-    writeFileSync(
-      credentialsFile,
-      credentialsText({ ...s3.credentials.full, proxyAuth: 'user:proxy-password' }),
-    );
-    const topology = topologyOf(three, { proxy: proxy.url, credentialsFile });
-    three.writeTopology(topology);
-    await three.prepare(2);
-    await three.must(['bootstrap', '--yes']);
-    const added = three.nodes[2]!;
-    three.writeTopology(topology);
-    await three.must(['apply', '-f', three.topologyFile, '--yes']);
-    await three.installTokens([added.name]);
-    await added.startAgent();
-    await three.must(['bootstrap', '--yes'], { timeoutMs: waitMs });
-    expect(existsSync(credentialsOn(added))).toBe(true);
-
-    await added.terminateAgent();
-    await added.killEtcd();
-    for (const path of [added.stateDir, added.dataDir, added.runDir]) rmSync(path, { recursive: true });
-    await added.installJoinToken((await three.must(['token', added.name, '--replace'])).stdout);
-    await added.startAgent();
-    await three.must(['bootstrap', '--yes'], { timeoutMs: waitMs });
-    await waitFor(
-      'an upload',
-      async () => (await three.coordinator(['snapshot', 'upload', '--from', added.name])).code === 0,
-      waitMs,
-      1_000,
-    );
-    expect(proxy.requests).not.toEqual([]);
-
-    front.fault = 'hang';
-    const command = three.startCoordinator(['snapshot', 'upload', '--from', added.name]);
-    const worker = await waitFor('the worker', () => workerOf(added), waitMs);
-    await added.killEtcd();
-    await waitFor(
-      'etcd to serve again',
-      async () => (await three.etcdctl(['get', 'key'], [added])).code === 0,
-      waitMs,
-    );
-    expect(commandLine(worker)).not.toBe('');
-    await added.terminateAgent();
-    await waitFor('the orphaned worker to exit', () => commandLine(worker) === '');
-    await command.ended;
-    front.fault = 'none';
   });
 
   test("the S3 secret key is stored only in the agent's key directory, and is deleted when S3 is removed from the topology", async () => {

@@ -1,5 +1,5 @@
 /**
- * Runs the simulation's short scenarios against real etcd. The heal-*.test.ts files cover the faults in the long ones.
+ * Runs a sample of the simulation's short scenarios against real etcd. The heal-*.test.ts files cover the long ones.
  * Also covers repaired members whose database still lists them as learners.
  */
 import { readFileSync } from 'node:fs';
@@ -16,6 +16,7 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
+import { rotatingSample } from '../support/rotation.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
 import { powerOff, wipe } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
@@ -34,7 +35,7 @@ test('at least twenty scenarios run against real etcd', () => {
   expect(runnable.length).toBeGreaterThanOrEqual(20);
 });
 
-test.each(runnable)(
+test.each(rotatingSample(runnable, 6))(
   'a real etcd cluster reaches the expected outcome of the fault scenario $name',
   (scenario) => runScenario(world, scenario),
 );
@@ -59,11 +60,10 @@ test('if two previously repaired members are down with intact data, recover advi
     voters: 3,
     start: expect.arrayContaining(intact.map(({ name }) => expect.objectContaining({ node: name }))),
   });
-}, 180_000);
+});
 
-test.runIf(version === '3.5.16')(
-  'after repairs on etcd 3.5.16, a rolling patch upgrade corrects the voter list stored in each database, as 3.6 requires',
-  async () => {
+if (version === '3.5.16') {
+  test('after repairs on etcd 3.5.16, a rolling patch upgrade corrects the voter list stored in each database, as 3.6 requires', async () => {
     const start = async (node: TestNode, etcdBinary: string) => {
       await powerOff(node);
       node.configure({ etcdBinary });
@@ -85,9 +85,8 @@ test.runIf(version === '3.5.16')(
         async () => isDeepStrictEqual(await storedMembersOf(node), voters),
         90_000,
       );
-  },
-  240_000,
-);
+  });
+}
 
 /** Returns undefined if a concurrent write by etcd makes the file inconsistent. */
 async function storedMembersOf(node: TestNode): Promise<string[][] | undefined> {

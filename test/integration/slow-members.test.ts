@@ -1,8 +1,9 @@
 /**
- * Slow members with real etcd and the template's timings. A verdict takes 30 s, so the clusters run concurrently. Each
+ * Slow members with real etcd and the template's timings. The tests mostly wait, so the clusters run concurrently. Each
  * rotation runs a sample; ETCD_AGENT_TEST_SLOW=all runs every case.
  */
 import { readFileSync } from 'node:fs';
+import { timers } from '@etcd-agent/protocol';
 import { expect, test, vi } from 'vitest';
 import {
   type EtcdVersion,
@@ -36,9 +37,10 @@ vi.setConfig({ testTimeout: 900_000, maxConcurrency: 3 });
 const isComplete = process.env.ETCD_AGENT_TEST_SLOW === 'all';
 /** A sample must also pass on a busy machine, which can slow down a healthy member beyond the default limit. */
 const healing = isComplete ? {} : { slowThreshold: '250ms' };
+const sustainedMs = isComplete ? timers.sustainedMs : 15_000;
 /** Long enough for a transfer to follow a verdict, or for a verdict to follow its cause. */
 const reactionMs = 20_000;
-const verdictMs = 45_000;
+const verdictMs = 1.5 * sustainedMs;
 
 function disk(delayMs: number): Fault {
   const range = { minMs: 0.9 * delayMs, maxMs: 4 * delayMs };
@@ -81,14 +83,13 @@ const faults: readonly Fault[] = [
   },
 ];
 
-// The second version is offset, so that a rotation has two different faults.
-const cases = (['3.4.23', '3.7.5'] as const satisfies EtcdVersion[]).flatMap((version, at) =>
-  faults.map((_, index) => ({ version, fault: faults[(index + 3 * at) % faults.length]! })),
+const cases = (['3.4.23', '3.7.5'] as const satisfies EtcdVersion[]).flatMap((version) =>
+  faults.map((fault) => ({ version, fault })),
 );
 
 // The proxies of a slow link run in this process, and other clusters would delay them.
 const needsProxies = ({ fault }: (typeof cases)[number]) => fault.cause === 'network';
-const selected = isComplete ? cases : rotatingSample(cases, 6);
+const selected = isComplete ? cases : rotatingSample(cases, 12);
 
 for (const each of [...selected.filter(needsProxies), ...selected.filter((one) => !needsProxies(one))]) {
   const { version, fault } = each;
@@ -96,7 +97,7 @@ for (const each of [...selected.filter(needsProxies), ...selected.filter((one) =
     concurrent: !needsProxies(each),
   }, async ({ skip, annotate }) => {
     if (fault.needs !== undefined) skipUnlessPermitted(fault.needs, skip);
-    const options = { version: requestedOr(version), healing, hasProxies: needsProxies(each) };
+    const options = { version: requestedOr(version), healing, sustainedMs, hasProxies: needsProxies(each) };
     await SlowWorld.run(options, async (slow) => {
       const { world } = slow;
       const pids = world.cluster.etcdPids();
@@ -138,7 +139,7 @@ const variations: readonly Variation[] = [
     async run(slow) {
       const { world } = slow;
       const undo = await slowDisk(await slow.leader(), 1_000);
-      await sleep(12_000);
+      await sleep(0.4 * sustainedMs);
       await undo();
       await sleep(verdictMs);
       await slow.expectRecovery();
@@ -185,9 +186,15 @@ const variations: readonly Variation[] = [
   },
 ];
 
-for (const variation of isComplete ? variations : rotatingSample(variations, 3))
+// A slow link runs alone, so a variation would double the duration of its rotation.
+const sampledVariations = selected.some(needsProxies) ? [] : rotatingSample(variations, 3);
+
+for (const variation of isComplete ? variations : sampledVariations)
   test.concurrent(variation.title, async ({ skip }) => {
     skipUnlessPermitted('slowDisk', skip);
     const version = rotatingEtcd('3.7.5', '3.4.23');
-    await SlowWorld.run({ version, healing: { ...healing, ...variation.healing } }, variation.run);
+    await SlowWorld.run(
+      { version, sustainedMs, healing: { ...healing, ...variation.healing } },
+      variation.run,
+    );
   });

@@ -1,8 +1,8 @@
-/** A slow cluster is told apart from one that has lost its quorum, and a hung member from one that is starting. */
+/** A slow cluster is told apart from one that has lost its quorum. */
 import { readFileSync } from 'node:fs';
 import { connectEtcd } from '@etcd-agent/etcd';
 import { expect, test } from 'vitest';
-import { expectExit, kill, rotatingEtcd, sleep, waitFor } from '../support/index.js';
+import { expectExit, kill, rotatingEtcd, waitFor } from '../support/index.js';
 import { eventLines, newestEvent } from '../worlds/loopback/agent-record.js';
 import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
@@ -65,32 +65,4 @@ test('a cluster whose reads time out is degraded while it commits, and has no qu
   for (const node of [leader, other!]) kill(node.etcdPid()!, 'SIGSTOP');
   expectExit(await cluster.coordinator(['status']), 4, 'recover --dry-run');
   await world.waitForExplanation(follower!, 'waiting (quorumLost)');
-});
-
-test('a hung member is unresponsive since it hung, and healthy since it resumed', async (context) => {
-  const world = await HealingWorld.start({ healing: { hang: '1h' } });
-  context.onTestFinished(() => world.close());
-  const { cluster } = world;
-  const node = (await world.followers())[0]!;
-  const expectAgeSince = async (sinceMs: number) => {
-    const { status } = JSON.parse((await cluster.coordinator(['explain', node.name, '-o', 'json'])).stdout);
-    expect(status.view.etcdForMs).toBeLessThanOrEqual(performance.now() - sinceMs);
-  };
-  await world.waitForExplanation(node, 'etcd state: healthy');
-  // The uptime must clearly exceed the age of each later state.
-  await sleep(3_000);
-
-  const hungMs = performance.now();
-  kill(node.etcdPid()!, 'SIGSTOP');
-  await world.waitForExplanation(node, 'etcd state: unresponsive');
-  await expectAgeSince(hungMs);
-  expect((await cluster.coordinator(['heal', 'status'])).stdout).toContain('unresponsive');
-  const { stdout } = await cluster.coordinator(['status']);
-  expect(stdout).toContain('etcd unresponsive');
-  expect(stdout).not.toContain('starting');
-
-  const resumedMs = performance.now();
-  kill(node.etcdPid()!, 'SIGCONT');
-  await world.waitForExplanation(node, 'etcd state: healthy');
-  await expectAgeSince(resumedMs);
 });

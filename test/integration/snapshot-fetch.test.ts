@@ -22,6 +22,7 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
+import { needs } from '../tools/needs.js';
 
 interface Stored {
   readonly name: string;
@@ -104,7 +105,7 @@ test('status reports why scheduled snapshots fail, and stays degraded even if th
       return (await cluster.coordinator(['status'])).code === 3;
     },
     120_000,
-    2_000,
+    8_000,
   );
   expect(await json(['status'], 3)).toMatchObject({
     snapshots: { failures: [{ node: 'etcd0', message: expect.stringContaining('minFreeBytes') }] },
@@ -124,7 +125,12 @@ test('status changes from degraded to healthy once a scheduled snapshot succeeds
     120_000,
   );
   endGrace();
-  await waitFor('a healthy status', async () => (await cluster.coordinator(['status'])).code === 0, 60_000);
+  await waitFor(
+    'a healthy status',
+    async () => (await cluster.coordinator(['status'])).code === 0,
+    120_000,
+    3_000,
+  );
 });
 
 test('snapshot fetch copies the newest snapshot only once, works while the state is locked, and prunes only files it fetched', async () => {
@@ -194,22 +200,25 @@ test('if the newest snapshot is too old for the schedule, snapshot fetch copies 
   expect(await fetch(3)).toMatchObject({ file, copied: true, overdue: true });
 });
 
-test('if the target disk is full, snapshot fetch fails and keeps the older copies', async (context) => {
-  const disk = mountSmall(join(cluster.dir, 'small'), '1m', (why) => context.skip(why));
-  try {
-    const older = withOldTime(basename(file));
-    copyFileSync(file, join(disk.path, older));
-    disk.fill();
-    symlinkSync(disk.path, join(cluster.dir, 'link'));
-    expectExit(
-      await cluster.coordinator(['snapshot', 'fetch', '--to', join(cluster.dir, 'link'), '--keep', '1']),
-      1,
-    );
-    expect(readdirSync(disk.path).sort()).toEqual(['filler', older]);
-  } finally {
-    disk.unmount();
-  }
-});
+test.runIf(needs('root'))(
+  'if the target disk is full, snapshot fetch fails and keeps the older copies',
+  async (context) => {
+    const disk = mountSmall(join(cluster.dir, 'small'), '1m', (why) => context.skip(why));
+    try {
+      const older = withOldTime(basename(file));
+      copyFileSync(file, join(disk.path, older));
+      disk.fill();
+      symlinkSync(disk.path, join(cluster.dir, 'link'));
+      expectExit(
+        await cluster.coordinator(['snapshot', 'fetch', '--to', join(cluster.dir, 'link'), '--keep', '1']),
+        1,
+      );
+      expect(readdirSync(disk.path).sort()).toEqual(['filler', older]);
+    } finally {
+      disk.unmount();
+    }
+  },
+);
 
 test('verify accepts the name of a stored snapshot, but prefers a local file', async () => {
   for (const name of [stored.name, 'latest'])
@@ -249,7 +258,12 @@ test('after a restore and until the next snapshot, status is degraded, restore l
   expect(await fetch(3)).toMatchObject({ predatesRestore: true });
   schedule('1h', '0');
   await cluster.must(['apply', '-f', cluster.topologyFile]);
-  await waitFor('a healthy status', async () => (await cluster.coordinator(['status'])).code === 0, 120_000);
+  await waitFor(
+    'a healthy status',
+    async () => (await cluster.coordinator(['status'])).code === 0,
+    120_000,
+    3_000,
+  );
   expect(await fetch(0)).toMatchObject({ copied: true, predatesRestore: false });
 });
 

@@ -1,17 +1,17 @@
 /**
- * `coordinator snapshot` on real clusters. A saved snapshot matches the members' data, corrupt and foreign snapshots
+ * `coordinator snapshot` on a real cluster. A saved snapshot matches the members' data, corrupt snapshots
  * are reported as such, and no partial file is left behind.
  */
-import { copyFileSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { acquireLock, PartialFile } from '@etcd-agent/platform';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
-  defaultEtcdVersion,
   describeOutcome,
   etcdBinaries,
   expectExit,
   mountSmall,
+  rotatingEtcd,
   runProgram,
   type SmallDisk,
   type TestCluster,
@@ -19,38 +19,29 @@ import {
   waitFor,
   workspace,
 } from '../support/index.js';
+import { needs } from '../tools/needs.js';
 
 type Document = Record<string, unknown>;
 
-interface Saving {
-  readonly cluster: TestCluster;
-  readonly dir: string;
-}
+const version = rotatingEtcd('3.7.5', '3.3.25', '3.6.18', '3.4.23');
+const canMount = needs('root');
 
-/** Holds one snapshot of each version, for the tests of the next version. */
-const keptIn = workspace('snapshots');
-
-describe.each([
-  { version: '3.3.25', previous: undefined, nodes: 1 },
-  { version: '3.4.23', previous: '3.3.25', nodes: 1 },
-  { version: defaultEtcdVersion, previous: '3.4.23', nodes: 3 },
-] as const)('with etcd $version on $nodes nodes', ({ version, previous, nodes }) => {
-  let saving: Saving;
+describe(`with etcd ${version}`, () => {
+  let cluster: TestCluster;
   let file: string;
 
   async function json(args: readonly string[], code = 0): Promise<Document> {
-    const outcome = await saving.cluster.coordinator([...args, '-o', 'json']);
+    const outcome = await cluster.coordinator([...args, '-o', 'json']);
     expect(outcome.code, describeOutcome(outcome)).toBe(code);
     return JSON.parse(outcome.stdout) as Document;
   }
-  const named = (name: string) => join(saving.dir, name);
-  const parts = () => readdirSync(saving.dir).filter((name) => name.includes('.part'));
+  const named = (name: string) => join(cluster.dir, name);
+  const parts = () => readdirSync(cluster.dir).filter((name) => name.includes('.part'));
 
   beforeAll(async () => {
-    const cluster = await testCluster({ version, nodes });
+    cluster = await testCluster({ version });
     await cluster.prepare();
     expectExit(await cluster.bootstrap(), 0);
-    saving = { cluster, dir: cluster.dir };
     for (let each = 0; each < 5; each += 1) await put(`/k/${each % 3}`, `value ${each}`);
     await cluster.etcdctl(['del', '/k/1']);
     await put('/k/2', 'the last one');
@@ -61,17 +52,16 @@ describe.each([
   });
 
   async function put(key: string, value: string): Promise<void> {
-    const outcome = await saving.cluster.etcdctl(['put', key, value]);
+    const outcome = await cluster.etcdctl(['put', key, value]);
     if (outcome.code !== 0) throw new Error(describeOutcome(outcome));
   }
 
-  test('save takes a snapshot, from a follower if there is one, and reports its size and revision', async () => {
-    const saved = await json(['snapshot', 'save', saving.dir]);
+  test('save takes a snapshot from a follower, and reports its size and revision', async () => {
+    const saved = await json(['snapshot', 'save', cluster.dir]);
     file = saved.file as string;
-    copyFileSync(file, join(keptIn, `${version}.db`));
     expect(file).toMatch(/\/test-\d{8}T\d{6}Z-rev\d+\.snapshot\.db$/);
     expect(saved).toMatchObject({
-      role: nodes === 1 ? 'alone' : 'follower',
+      role: 'follower',
       bytes: statSync(file).size,
       verified: null,
     });
@@ -87,7 +77,7 @@ describe.each([
 
   test('verify restores the snapshot and finds the expected keys, revision and member hash', async () => {
     const verified = await json(['snapshot', 'verify', file]);
-    const asked = await saving.cluster.etcdctl(['endpoint', 'hashkv', '-w', 'json']);
+    const asked = await cluster.etcdctl(['endpoint', 'hashkv', '-w', 'json']);
     const hashes = (JSON.parse(asked.stdout) as { HashKV: { hash: number } }[]).map(
       ({ HashKV }) => HashKV.hash,
     );
@@ -103,15 +93,15 @@ describe.each([
     expect((listed.nodes as { snapshots: object[] }[]).flatMap(({ snapshots }) => snapshots)).toEqual([]);
   });
 
-  test.runIf(nodes === 3)('save does not overwrite an existing file', async () => {
+  test('save does not overwrite an existing file', async () => {
     const before = readFileSync(file);
-    const refused = await saving.cluster.coordinator(['snapshot', 'save', file]);
+    const refused = await cluster.coordinator(['snapshot', 'save', file]);
     expectExit(refused, 6);
     expect(refused.stderr).toMatch(/already exists/);
     expect(readFileSync(file)).toEqual(before);
   });
 
-  test.runIf(nodes === 3)('verify rejects an altered or truncated snapshot', async () => {
+  test('verify rejects an altered or truncated snapshot', async () => {
     const intact = readFileSync(file);
     const flipped = Buffer.from(intact);
     flipped[intact.length >> 1]! ^= 1;
@@ -120,29 +110,20 @@ describe.each([
       ['torn.db', intact.subarray(0, intact.length - 7)],
     ] as const) {
       writeFileSync(named(name), bytes);
-      const outcome = await saving.cluster.coordinator(['snapshot', 'verify', named(name)]);
+      const outcome = await cluster.coordinator(['snapshot', 'verify', named(name)]);
       expectExit(outcome, 1);
       expect(outcome.stderr, name).toMatch(/not a valid snapshot[\s\S]*checksum does not match/);
     }
   });
 
-  test.runIf(nodes === 3)('verify accepts a database copy without a checksum, with a warning', async () => {
+  test('verify accepts a database copy without a checksum, with a warning', async () => {
     writeFileSync(named('copy.db'), readFileSync(file).subarray(0, -32));
-    const outcome = await saving.cluster.coordinator(['snapshot', 'verify', named('copy.db')]);
+    const outcome = await cluster.coordinator(['snapshot', 'verify', named('copy.db')]);
     expectExit(outcome, 0);
     expect(outcome.stderr).toMatch(/it has no checksum/);
   });
 
-  test.runIf(previous !== undefined)(
-    "verify accepts an older version's snapshot and reports that it is from another cluster",
-    async () => {
-      const verified = await json(['snapshot', 'verify', join(keptIn, `${previous}.db`)]);
-      expect(verified).toMatchObject({ ofThisCluster: false });
-    },
-  );
-
   test('save and verify work with authentication enabled', async () => {
-    const { cluster } = saving;
     for (const args of [
       ['user', 'add', 'root:secret'],
       ['user', 'grant-role', 'root', 'root'],
@@ -160,80 +141,69 @@ describe.each([
     }
   });
 
-  test.runIf(nodes === 3)(
-    'prune removes old snapshots once a newer one is verified, and a dry run only lists them',
-    async () => {
-      // Two snapshots are verified: the first one, and the one saved with authentication enabled.
-      const planned = await json(['snapshot', 'prune', '--keep', '1', '--dry-run']);
-      expect(planned).toMatchObject({ removed: false, snapshots: [{ where: 'here', file }] });
-      expect(existsSync(file)).toBe(true);
-      expect(await json(['snapshot', 'prune', '--keep', '1', '--yes'])).toMatchObject({ removed: true });
-      expect([existsSync(file), existsSync(named('auth.db'))]).toEqual([false, true]);
-      expect(await json(['snapshot', 'prune', '--keep', '1', '--yes'])).toMatchObject({ snapshots: [] });
-    },
-  );
+  test('prune removes old snapshots once a newer one is verified, and a dry run only lists them', async () => {
+    // Two snapshots are verified: the first one, and the one saved with authentication enabled.
+    const planned = await json(['snapshot', 'prune', '--keep', '1', '--dry-run']);
+    expect(planned).toMatchObject({ removed: false, snapshots: [{ where: 'here', file }] });
+    expect(existsSync(file)).toBe(true);
+    expect(await json(['snapshot', 'prune', '--keep', '1', '--yes'])).toMatchObject({ removed: true });
+    expect([existsSync(file), existsSync(named('auth.db'))]).toEqual([false, true]);
+    expect(await json(['snapshot', 'prune', '--keep', '1', '--yes'])).toMatchObject({ snapshots: [] });
+  });
 
-  // The host tests also cover this.
-  test.runIf(nodes === 3)(
-    'agents take scheduled snapshots in turn and keep the configured number',
-    async () => {
-      const { cluster } = saving;
-      const policy = 'snapshots: { every: 10s, keep: 1, minFreeBytes: 0 }\n';
-      cluster.writeTopology(cluster.topologyText() + policy);
-      await cluster.must(['apply', '-f', cluster.topologyFile]);
-      const listed = async () =>
-        (await json(['snapshot', 'list'])).nodes as {
-          node: string;
-          schedule: { last: { ok: boolean; text: string } | null };
-          snapshots: { name: string; sha256: string; origin: string; verified: object | null }[];
-        }[];
-      const ever = new Set<string>();
-      await waitFor(
-        'two nodes to have taken three snapshots',
-        async () => {
-          const now = await listed();
-          for (const { snapshots } of now) {
-            expect(snapshots.length).toBeLessThanOrEqual(2);
-            for (const { name, verified } of snapshots) if (verified !== null) ever.add(name);
-          }
-          return ever.size >= 3 && now.filter(({ snapshots }) => snapshots.length > 0).length >= 2;
-        },
-        90_000,
-        2_000,
-      );
-      cluster.writeTopology(cluster.topologyText());
-      await cluster.must(['apply', '-f', cluster.topologyFile]);
-      const [kept] = (await listed()).flatMap(({ node, snapshots }) =>
-        snapshots.map((each) => ({ node, ...each })),
-      );
-      const verified = await json(['snapshot', 'verify', `${kept!.node}:${kept!.name}`]);
-      expect(verified).toMatchObject({ sha256: kept!.sha256, origin: 'scheduled', on: kept!.node });
-      const eventsOutput = (await cluster.must(['events'])).stdout;
-      expect(eventsOutput).toMatch(/take a snapshot: no snapshot exists yet/);
-      expect(eventsOutput).toMatch(/revision \d+, \d+ keys/);
-    },
-  );
+  test('agents take scheduled snapshots in turn and keep the configured number', async () => {
+    const policy = 'snapshots: { every: 10s, keep: 1, minFreeBytes: 0 }\n';
+    cluster.writeTopology(cluster.topologyText() + policy);
+    await cluster.must(['apply', '-f', cluster.topologyFile]);
+    const listed = async () =>
+      (await json(['snapshot', 'list'])).nodes as {
+        node: string;
+        schedule: { last: { ok: boolean; text: string } | null };
+        snapshots: { name: string; sha256: string; origin: string; verified: object | null }[];
+      }[];
+    const ever = new Set<string>();
+    await waitFor(
+      'two nodes to have taken three snapshots',
+      async () => {
+        const now = await listed();
+        for (const { snapshots } of now) {
+          expect(snapshots.length).toBeLessThanOrEqual(2);
+          for (const { name, verified } of snapshots) if (verified !== null) ever.add(name);
+        }
+        return ever.size >= 3 && now.filter(({ snapshots }) => snapshots.length > 0).length >= 2;
+      },
+      240_000,
+      5_000,
+    );
+    cluster.writeTopology(cluster.topologyText());
+    await cluster.must(['apply', '-f', cluster.topologyFile]);
+    const [kept] = (await listed()).flatMap(({ node, snapshots }) =>
+      snapshots.map((each) => ({ node, ...each })),
+    );
+    const verified = await json(['snapshot', 'verify', `${kept!.node}:${kept!.name}`]);
+    expect(verified).toMatchObject({ sha256: kept!.sha256, origin: 'scheduled', on: kept!.node });
+    const eventsOutput = (await cluster.must(['events'])).stdout;
+    expect(eventsOutput).toMatch(/take a snapshot: no snapshot exists yet/);
+    expect(eventsOutput).toMatch(/revision \d+, \d+ keys/);
+  });
 
-  test.runIf(nodes === 3)(
-    'save succeeds with a warning if the state is locked and cannot record the snapshot',
-    async () => {
-      const lock = await acquireLock(join(saving.cluster.stateDir, 'lock'), 'another command');
-      try {
-        const outcome = await saving.cluster.coordinator(['snapshot', 'save', named('unlisted.db')]);
-        expectExit(outcome, 0);
-        expect(outcome.stderr).toMatch(/saved but will not appear in .* snapshot list: another coordinator/);
-        expect(existsSync(named('unlisted.db'))).toBe(true);
-      } finally {
-        await lock.release();
-      }
-    },
-  );
+  test('save succeeds with a warning if the state is locked and cannot record the snapshot', async () => {
+    const lock = await acquireLock(join(cluster.stateDir, 'lock'), 'another command');
+    try {
+      const outcome = await cluster.coordinator(['snapshot', 'save', named('unlisted.db')]);
+      expectExit(outcome, 0);
+      expect(outcome.stderr).toMatch(/saved but will not appear in .* snapshot list: another coordinator/);
+      expect(existsSync(named('unlisted.db'))).toBe(true);
+    } finally {
+      await lock.release();
+    }
+  });
 
-  test.runIf(nodes === 3)('save reports a full disk and leaves no partial file', async (context) => {
+  test.runIf(canMount)('save reports a full disk and leaves no partial file', async (context) => {
     const disk = mountSmall(named('small'), '8m', (why) => context.skip(why));
     try {
       disk.fill();
-      const outcome = await saving.cluster.coordinator(['snapshot', 'save', join(disk.path, 'x.db')]);
+      const outcome = await cluster.coordinator(['snapshot', 'save', join(disk.path, 'x.db')]);
       expectExit(outcome, 1);
       expect(outcome.stderr).toMatch(/(only \d+ bytes are free|no disk space left) in \S+/);
       expect(readdirSync(disk.path)).toEqual(['filler']);
@@ -243,18 +213,23 @@ describe.each([
   });
 });
 
-test('a partial file fails with ENOSPC when the disk fills up, and discarding it leaves nothing', async (context) => {
-  const disk: SmallDisk = mountSmall(join(keptIn, 'small'), '4m', (why) => context.skip(why));
-  try {
-    const file = await PartialFile.begin(join(disk.path, 'x.part'));
-    const grow = async () => {
-      for (let each = 0; each < 20; each += 1) await file.append(Buffer.alloc(700_000, 7));
-      await file.sync();
-    };
-    await expect(grow()).rejects.toMatchObject({ code: 'ENOSPC' });
-    await file.discard();
-    expect(readdirSync(disk.path)).toEqual([]);
-  } finally {
-    disk.unmount();
-  }
-});
+test.runIf(canMount)(
+  'a partial file fails with ENOSPC when the disk fills up, and discarding it leaves nothing',
+  async (context) => {
+    const disk: SmallDisk = mountSmall(join(workspace('snapshots'), 'small'), '4m', (why) =>
+      context.skip(why),
+    );
+    try {
+      const file = await PartialFile.begin(join(disk.path, 'x.part'));
+      const grow = async () => {
+        for (let each = 0; each < 20; each += 1) await file.append(Buffer.alloc(700_000, 7));
+        await file.sync();
+      };
+      await expect(grow()).rejects.toMatchObject({ code: 'ENOSPC' });
+      await file.discard();
+      expect(readdirSync(disk.path)).toEqual([]);
+    } finally {
+      disk.unmount();
+    }
+  },
+);

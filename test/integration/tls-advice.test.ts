@@ -1,4 +1,5 @@
 /** Certificate problems are reported with their cause, and the printed advice fixes them. */
+
 import { X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,6 +14,8 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
+import { setUpOperator } from '../worlds/careless/certificates/fixture.js';
+import { openssl } from '../worlds/careless/certificates/openssl.js';
 
 async function started(context: TestContext, nodes = 1): Promise<TestCluster> {
   const cluster = await clusterOf(context, {
@@ -27,7 +30,7 @@ async function started(context: TestContext, nodes = 1): Promise<TestCluster> {
 
 const output = ({ stdout, stderr }: Outcome) => stdout + stderr;
 const healthy = (cluster: TestCluster) =>
-  waitFor('a healthy cluster', async () => (await cluster.coordinator(['status'])).code === 0, 90_000, 500);
+  waitFor('a healthy cluster', async () => (await cluster.coordinator(['status'])).code === 0, 90_000, 2_000);
 
 const twoHoursAgo = new Date(Date.now() - 2 * 3_600_000);
 
@@ -90,7 +93,7 @@ test('a TLS failure is not reported as lost quorum', async (context) => {
   await node.terminateAgent();
   await node.startAgent();
   const isBlind = async () => (await cluster.coordinator(['heal', 'status'])).stdout.includes('quorumLost');
-  await waitFor('the agent to fail its reads', isBlind, 60_000, 500);
+  await waitFor('the agent to fail its reads', isBlind, 60_000, 2_000);
   for (const command of ['explain etcd0', 'check', 'events'])
     expect(output(await cluster.coordinator(command.split(' ')))).not.toMatch(
       /(coordinator|--state \S+) recover/,
@@ -146,7 +149,7 @@ test('a host that was away for a CA rotation, or only for its --finish step, is 
   await cluster.startAgents();
   await cluster.coordinator(['member', 'replace', missedFinish.name, '--yes']);
   const hasJoined = async () => (await cluster.coordinator(['status'])).stdout.includes('2 of 2 voters');
-  await waitFor('the member to rejoin', hasJoined, 90_000, 500);
+  await waitFor('the member to rejoin', hasJoined, 90_000, 2_000);
   const stale = await cluster.coordinator(['status']);
   expect(stale.code).toBe(3);
   expect(stale.stdout).toMatch(/etcd1: outdated CA bundle: .*etcd CA/);
@@ -159,4 +162,47 @@ test('a host that was away for a CA rotation, or only for its --finish step, is 
   const refused = await cluster.coordinator(['member', 'replace', missedAll.name, '--yes']);
   await followEnrolment(cluster, missedAll, refused);
   expect((await cluster.must(['status'])).stdout).toContain('3 of 3 voters healthy');
+});
+
+test('peer certificates without the clientAuth usage are reported as a TLS failure, not as a lost quorum', async () => {
+  const { cluster, operator, company } = await setUpOperator();
+  const { root, setting } = await company(1);
+  await operator.mustBootstrap(3, { peerCa: setting });
+  writeFileSync(join(root.dir, 'leaf'), 'extendedKeyUsage = serverAuth\nsubjectAltName = IP:127.0.0.1\n');
+  const nodes = cluster.nodes.slice(0, 3);
+  for (const { confDir, stateDir } of nodes) {
+    const file = join(stateDir, 'certificates', 'peer.pem');
+    await openssl(root.dir, 'req -new -config config -subj /CN=peer -out peer.csr -key', [
+      join(confDir, 'peer-key.pem'),
+    ]);
+    await openssl(
+      root.dir,
+      'x509 -req -CA cert.pem -CAkey key.pem -days 365 -extfile leaf -in peer.csr -out peer.pem',
+    );
+    for (const copy of [file, join(confDir, 'peer.pem')])
+      writeFileSync(copy, readFileSync(join(root.dir, 'peer.pem')));
+  }
+  for (const node of nodes) await node.killEtcd();
+  const exitsWith = (code: number) =>
+    waitFor(
+      `exit code ${code}`,
+      async () => (await cluster.coordinator(['status'])).code === code,
+      120_000,
+      2_000,
+    );
+  await exitsWith(7);
+  expectExit(await cluster.coordinator(['recover', '--dry-run']), 7, 'peer port');
+  let explained = '';
+  const reportsNoQuorum = async () => {
+    explained = (await cluster.coordinator(['explain', nodes[0]!.name])).stdout;
+    return explained.includes('waiting (quorumLost)');
+  };
+  await waitFor('the agent to report failing reads', reportsNoQuorum, 60_000, 2_000);
+  expect(explained).toContain('certs renew');
+  const status = await cluster.coordinator(['status']);
+  expect(explained + status.stdout + status.stderr).not.toMatch(
+    /NO QUORUM|(coordinator|--state \S+) recover/,
+  );
+  expectExit(await pasteNext(status), 0);
+  await exitsWith(0);
 });

@@ -20,7 +20,7 @@ import {
   statePrefix,
 } from '@etcd-agent/offsite';
 import { createAuthority } from '@etcd-agent/pki';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import {
   describeOutcome,
   expectBootstrapped,
@@ -32,8 +32,10 @@ import {
   waitFor,
   workspace,
 } from '../support/index.js';
+import { rotating } from '../support/rotation.js';
 import { startS3Front } from '../support/s3-front.js';
-import { credentialsText, s3Missing, startS3Server } from '../support/s3-server.js';
+import { credentialsText, startS3Server } from '../support/s3-server.js';
+import { needs } from '../tools/needs.js';
 
 const procedure = /^## Rebuild in stages$(.*?)^#/ms.exec(
   readFileSync(join(import.meta.dirname, '../../docs/guides/lost-cluster.md'), 'utf8'),
@@ -43,280 +45,263 @@ const ecdsa = '{ algo: ecdsa, size: 256 }';
 
 /** After a restore, status is degraded until a snapshot has been uploaded. */
 const untilHealthy = (cluster: TestCluster) =>
-  waitFor('a healthy status', async () => (await cluster.coordinator(['status'])).code === 0, 180_000, 2_000);
+  waitFor('a healthy status', async () => (await cluster.coordinator(['status'])).code === 0, 180_000, 4_000);
 
-const variants = [
-  { name: 'new addresses', address: '127.0.0.2', auth: false },
-  { name: 'the same addresses, with authentication', address: undefined, auth: true },
-];
+const { layout, address, auth } = rotating([
+  { layout: 'new addresses', address: '127.0.0.2', auth: false },
+  { layout: 'the same addresses, with authentication', address: undefined, auth: true },
+]);
 
-describe.skipIf(s3Missing)('with an S3 server', () => {
-  let s3: Awaited<ReturnType<typeof startS3Server>>;
-  beforeAll(async () => {
-    s3 = await startS3Server();
-  });
-  afterAll(() => s3?.stop());
+describe.runIf(needs('s3'))(`a cluster that is rebuilt at ${layout}`, () => {
+  let front: Awaited<ReturnType<typeof startS3Front>>;
+  let bucket: Bucket;
+  let old: TestCluster;
+  /** A directory for the operator's off-site files and the application's files. */
+  let safe: string;
+  let recoveryFile: string;
+  let keys: string[];
 
-  describe.each(variants)('$name', ({ address, auth }) => {
-    let front: Awaited<ReturnType<typeof startS3Front>>;
-    let bucket: Bucket;
-    let old: TestCluster;
-    /** A directory for the operator's off-site files and the application's files. */
-    let safe: string;
-    let recoveryFile: string;
-    let keys: string[];
+  const json = async (cluster: TestCluster, ...args: string[]) =>
+    JSON.parse((await cluster.coordinator([...args, '-o', 'json'])).stdout) as Record<string, unknown>;
+  // The prefix can also hold the object with which the coordinator tests the bucket.
+  const stateBackups = async () =>
+    (await bucket.list(statePrefix(bucket.destination, 'test')))
+      .map(({ key }) => key)
+      .filter((key) => parseStateKey(key) !== undefined)
+      .sort();
+  const issue = (cluster: TestCluster, name: string) =>
+    cluster.coordinator(['certs', 'client', name, '--out', join(safe, name), ...(auth ? ['--cn'] : [])]);
 
-    const json = async (cluster: TestCluster, ...args: string[]) =>
-      JSON.parse((await cluster.coordinator([...args, '-o', 'json'])).stdout) as Record<string, unknown>;
-    // The prefix can also hold the object with which the coordinator tests the bucket.
-    const stateBackups = async () =>
-      (await bucket.list(statePrefix(bucket.destination, 'test')))
-        .map(({ key }) => key)
-        .filter((key) => parseStateKey(key) !== undefined)
-        .sort();
-    const issue = (cluster: TestCluster, name: string) =>
-      cluster.coordinator(['certs', 'client', name, '--out', join(safe, name), ...(auth ? ['--cn'] : [])]);
-
-    /** Hides an incarnation's snapshots during `run`, as if the hosts had been lost before their upload. */
-    async function withoutSnapshotsOf(incarnationId: string, run: () => Promise<void>): Promise<void> {
-      const hidden = new Map<string, Buffer>();
-      for (const { name, complete } of await listSnapshots(bucket, 'test')) {
-        if (!complete || (await readDescription(bucket, 'test', name)).incarnationId !== incarnationId)
-          continue;
-        const { description } = snapshotKeys(bucket.destination, 'test', name);
-        hidden.set(description, await bucket.get(description, 1e6));
-        await bucket.delete(description);
-      }
-      await run();
-      for (const [key, bytes] of hidden) await bucket.put(key, bytes);
+  /** Hides an incarnation's snapshots during `run`, as if the hosts had been lost before their upload. */
+  async function withoutSnapshotsOf(incarnationId: string, run: () => Promise<void>): Promise<void> {
+    const hidden = new Map<string, Buffer>();
+    for (const { name, complete } of await listSnapshots(bucket, 'test')) {
+      if (!complete || (await readDescription(bucket, 'test', name)).incarnationId !== incarnationId)
+        continue;
+      const { description } = snapshotKeys(bucket.destination, 'test', name);
+      hidden.set(description, await bucket.get(description, 1e6));
+      await bucket.delete(description);
     }
+    await run();
+    for (const [key, bytes] of hidden) await bucket.put(key, bytes);
+  }
 
-    beforeAll(async () => {
-      front = await startS3Front(s3.endpoint, { tls: true });
-      const destination = await s3.createBucket();
-      bucket = new Bucket(destination, s3.credentials.full);
-      safe = workspace('safe');
-      recoveryFile = join(safe, 'recovery.txt');
-      writeFileSync(join(safe, 's3.ini'), credentialsText(s3.credentials.full), { mode: 0o600 });
-      keys = ['--recovery-file', recoveryFile, '--credentials-file', join(safe, 's3.ini')];
+  beforeAll(async () => {
+    const s3 = await startS3Server();
+    front = await startS3Front(s3.endpoint, { tls: true });
+    const destination = await s3.createBucket();
+    bucket = new Bucket(destination, s3.credentials.full);
+    safe = workspace('safe');
+    recoveryFile = join(safe, 'recovery.txt');
+    writeFileSync(join(safe, 's3.ini'), credentialsText(s3.credentials.full), { mode: 0o600 });
+    keys = ['--recovery-file', recoveryFile, '--credentials-file', join(safe, 's3.ini')];
 
-      old = await testCluster();
-      const file = (name: string, text: string) => {
-        writeFileSync(join(old.dir, name), text, { mode: 0o600 });
-        return join(old.dir, name);
-      };
-      const ca = await createAuthority({
-        subject: { CN: 'Company', names: [] },
-        key: { algo: 'ecdsa', size: 256 },
-        expiry: '175200h',
-        now: new Date(),
-      });
-      const etcdCa = { cert: file('ca.pem', ca.certificate), key: file('ca-key.pem', ca.key) };
-      const settings = {
-        endpoint: front.endpoint,
-        bucket: destination.bucket,
-        prefix: destination.prefix,
-        caFile: file('s3-ca.pem', front.ca!),
-        credentialsFile: file('agents.ini', credentialsText(s3.credentials.noDelete)),
-        stateCredentialsFile: file('state.ini', credentialsText(s3.credentials.full)),
-      };
-      old.writeTopology(
-        `${old.topologyText(`{ key: ${ecdsa}, etcdCa: ${JSON.stringify(etcdCa)} }`)}snapshots: { every: 24h, minFreeBytes: 1MiB, s3: ${JSON.stringify(settings)} }\n`,
-      );
-      await old.prepare();
-      return () => front.stop();
+    old = await testCluster({ nodes: 1 });
+    const file = (name: string, text: string) => {
+      writeFileSync(join(old.dir, name), text, { mode: 0o600 });
+      return join(old.dir, name);
+    };
+    const ca = await createAuthority({
+      subject: { CN: 'Company', names: [] },
+      key: { algo: 'ecdsa', size: 256 },
+      expiry: '175200h',
+      now: new Date(),
     });
+    const etcdCa = { cert: file('ca.pem', ca.certificate), key: file('ca-key.pem', ca.key) };
+    const settings = {
+      endpoint: front.endpoint,
+      bucket: destination.bucket,
+      prefix: destination.prefix,
+      caFile: file('s3-ca.pem', front.ca!),
+      credentialsFile: file('agents.ini', credentialsText(s3.credentials.noDelete)),
+      stateCredentialsFile: file('state.ini', credentialsText(s3.credentials.full)),
+    };
+    old.writeTopology(
+      `${old.topologyText(`{ key: ${ecdsa}, etcdCa: ${JSON.stringify(etcdCa)} }`)}snapshots: { every: 24h, minFreeBytes: 1MiB, s3: ${JSON.stringify(settings)} }\n`,
+    );
+    await old.prepare();
+    return () => Promise.all([front.stop(), s3.stop()]);
+  });
 
-    test('backup init writes one private recovery file outside the state, and never replaces it', async () => {
-      const init = (file: string) => old.coordinator(['backup', 'init', '--recovery-file', file]);
-      expectExit(await init(join(old.stateDir, 'ca', 'recovery')), 2);
-      expectExit(await init(join(safe, 's3.ini')), 6);
-      expectExit(await init(recoveryFile), 0);
-      const text = readFileSync(recoveryFile, 'utf8');
-      expect(statSync(recoveryFile).mode & 0o777).toBe(0o600);
-      expect(readFileSync(join(old.stateDir, 'backup-key.json'), 'utf8')).not.toContain('AGE-SECRET-KEY');
-      expectExit(await init(join(safe, 'second')), 6);
-      expect(existsSync(join(safe, 'second'))).toBe(false);
-      expect(readFileSync(recoveryFile, 'utf8')).toBe(text);
-      expect(await stateBackups()).toHaveLength(1);
+  test('backup init writes one private recovery file outside the state, and never replaces it', async () => {
+    const init = (file: string) => old.coordinator(['backup', 'init', '--recovery-file', file]);
+    expectExit(await init(join(old.stateDir, 'ca', 'recovery')), 2);
+    expectExit(await init(join(safe, 's3.ini')), 6);
+    expectExit(await init(recoveryFile), 0);
+    const text = readFileSync(recoveryFile, 'utf8');
+    expect(statSync(recoveryFile).mode & 0o777).toBe(0o600);
+    expect(readFileSync(join(old.stateDir, 'backup-key.json'), 'utf8')).not.toContain('AGE-SECRET-KEY');
+    expectExit(await init(join(safe, 'second')), 6);
+    expect(existsSync(join(safe, 'second'))).toBe(false);
+    expect(readFileSync(recoveryFile, 'utf8')).toBe(text);
+    expect(await stateBackups()).toHaveLength(1);
+  });
+
+  test('a state change is backed up to S3; if the upload fails, the command still succeeds, and certs renew --due retries the upload', async () => {
+    expectExit(await old.bootstrap(), 0);
+    expect(await stateBackups()).toHaveLength(2);
+    front.fault = 'full';
+    expectExit(await issue(old, 'app'), 0, 'backup state');
+    front.fault = 'none';
+    expect(await json(old, 'status')).toMatchObject({
+      stateBackup: { state: 'pending', error: expect.any(String) },
     });
+    expect(await stateBackups()).toHaveLength(2);
+    for (const _ of ['uploads', 'finds nothing new']) await old.must(['certs', 'renew', '--due']);
+    expect(await stateBackups()).toHaveLength(3);
+  });
 
-    test('a state change is backed up to S3; if the upload fails, the command still succeeds, and certs renew --due retries the upload', async () => {
-      expectExit(await old.bootstrap(), 0);
-      expect(await stateBackups()).toHaveLength(2);
-      front.fault = 'full';
-      expectExit(await issue(old, 'app'), 0, 'backup state');
-      front.fault = 'none';
-      expect(await json(old, 'status')).toMatchObject({
-        stateBackup: { state: 'pending', error: expect.any(String) },
-      });
-      expect(await stateBackups()).toHaveLength(2);
-      for (const _ of ['uploads', 'finds nothing new']) await old.must(['certs', 'renew', '--due']);
-      expect(await stateBackups()).toHaveLength(3);
-    });
+  test('a command succeeds while the bucket hangs, and backup state uploads its change afterward', async () => {
+    front.fault = 'hang';
+    expectExit(await issue(old, 'late'), 0, 'backup state');
+    front.fault = 'none';
+    await old.must(['backup', 'state']);
+    expect(await json(old, 'status')).toMatchObject({ stateBackup: { state: 'current', error: null } });
+  });
 
-    test('a hanging bucket delays a command only briefly', async () => {
-      front.fault = 'hang';
-      expectExit(await issue(old, 'late'), 0, 'backup state');
-      front.fault = 'none';
-      await old.must(['backup', 'state']);
-      expect(await json(old, 'status')).toMatchObject({ stateBackup: { state: 'current', error: null } });
-    });
+  test('state import s3:latest refuses an old backup copied to a newer name, and suggests the newest intact backup', async () => {
+    const real = await stateBackups();
+    const planted = stateKey(bucket.destination, 'test', '2099-01-01T00:00:00.000Z');
+    await bucket.put(planted, await bucket.get(real[0]!, 1e7));
+    const stateDir = join(safe, 'refused');
+    const outcome = await old.coordinator(['state', 'import', 's3:latest', ...keys], { stateDir });
+    expectExit(outcome, 7, `state import s3:${real.at(-1)!.split('/').at(-1)}`);
+    expect(existsSync(stateDir)).toBe(false);
+    await bucket.delete(planted);
+  });
 
-    test('state import s3:latest refuses an old backup copied to a newer name, and suggests the newest intact backup', async () => {
-      const real = await stateBackups();
-      const planted = stateKey(bucket.destination, 'test', '2099-01-01T00:00:00.000Z');
-      await bucket.put(planted, await bucket.get(real[0]!, 1e7));
-      const stateDir = join(safe, 'refused');
-      const outcome = await old.coordinator(['state', 'import', 's3:latest', ...keys], { stateDir });
-      expectExit(outcome, 7, `state import s3:${real.at(-1)!.split('/').at(-1)}`);
-      expect(existsSync(stateDir)).toBe(false);
-      await bucket.delete(planted);
-    });
+  test('after the backup encryption key is rotated, status lists the agents that lack it, and the previous key opens no new backup', async () => {
+    const unconfigured = async () =>
+      ((await json(old, 'status')).uploads as { unconfigured: string[] }).unconfigured;
+    expect(await unconfigured()).toEqual([]);
+    const rotated = join(safe, 'rotated');
+    await old.must(['backup', 'init', '--rotate', '--recovery-file', rotated]);
+    const previous = join(safe, 'previous');
+    renameSync(recoveryFile, previous);
+    renameSync(rotated, recoveryFile);
+    expect(await unconfigured()).toHaveLength(old.nodes.length);
+    await old.must(['snapshot', 'upload']);
+    expectExit(await old.coordinator(['backup', 'verify', ...keys]), 3, 'apply -f');
+    await old.must(['apply', '-f', old.topologyFile]);
+    expect(await unconfigured()).toEqual([]);
+    expectExit(
+      await old.coordinator(['backup', 'verify', '--recovery-file', previous]),
+      7,
+      'state import s3:2',
+    );
+  });
 
-    test('after the backup encryption key is rotated, status lists the agents that lack the new key until apply updates them', async () => {
-      const unconfigured = async () =>
-        ((await json(old, 'status')).uploads as { unconfigured: string[] }).unconfigured;
-      expect(await unconfigured()).toEqual([]);
-      const rotated = join(safe, 'rotated');
-      await old.must(['backup', 'init', '--rotate', '--recovery-file', rotated]);
-      renameSync(rotated, recoveryFile);
-      expect(await unconfigured()).toHaveLength(old.nodes.length);
-      await old.must(['snapshot', 'upload']);
-      expectExit(await old.coordinator(['backup', 'verify', ...keys]), 3, 'apply -f');
-      await old.must(['apply', '-f', old.topologyFile]);
-      expect(await unconfigured()).toEqual([]);
-    });
+  test('a new snapshot is uploaded after a restore and after its undo, and s3:latest is refused until that upload succeeds', async () => {
+    const good = join(safe, 'good.db');
+    const verifyLatest = () => old.coordinator(['snapshot', 'verify', 's3:latest', ...keys, '-o', 'json']);
+    const latestHas = async (text: string) =>
+      (await old.coordinator(['data', 'restore', text, '--from', 's3:latest', ...keys, '--dry-run'])).code ===
+      0;
+    expectExit(await old.etcdctl(['put', 'intact', 'value']), 0);
+    await old.must(['snapshot', 'save', good]);
+    expectExit(await old.etcdctl(['del', 'intact']), 0);
+    expectExit(await old.etcdctl(['put', 'damaged', 'value']), 0);
+    await old.must(['snapshot', 'upload']);
 
-    test('a new snapshot is uploaded after a restore and after its undo, and s3:latest is refused until that upload succeeds', async () => {
-      const good = join(safe, 'good.db');
-      const verifyLatest = () => old.coordinator(['snapshot', 'verify', 's3:latest', ...keys, '-o', 'json']);
-      const latestHas = async (text: string) =>
-        (await old.coordinator(['data', 'restore', text, '--from', 's3:latest', ...keys, '--dry-run']))
-          .code === 0;
-      expectExit(await old.etcdctl(['put', 'intact', 'value']), 0);
-      await old.must(['snapshot', 'save', good]);
-      expectExit(await old.etcdctl(['del', 'intact']), 0);
-      expectExit(await old.etcdctl(['put', 'damaged', 'value']), 0);
-      await old.must(['snapshot', 'upload']);
+    front.fault = ({ method, url }) => (method === 'PUT' && url?.includes('/snapshots/') ? 'full' : 'none');
+    await old.must(['restore', good, ...confirmed]);
+    const status = await old.coordinator(['status']);
+    expectExit(status, 3);
+    expect(status.stdout).toMatch(/^uploads: .*none since the last restore/m);
+    expectExit(await old.coordinator(['backup', 'verify', ...keys]), 3, 'discarded data', 'snapshot upload');
+    expectExit(await verifyLatest(), 6, 'discarded data', 'snapshot verify s3:2');
+    front.fault = 'none';
+    await untilHealthy(old);
+    expect([await latestHas('intact'), await latestHas('damaged')]).toEqual([true, false]);
 
-      front.fault = ({ method, url }) => (method === 'PUT' && url?.includes('/snapshots/') ? 'full' : 'none');
-      await old.must(['restore', good, ...confirmed]);
-      const status = await old.coordinator(['status']);
-      expectExit(status, 3);
-      expect(status.stdout).toMatch(/^uploads: .*none since the last restore/m);
+    await old.must(['restore', 'undo', ...confirmed]);
+    await untilHealthy(old);
+    expect([await latestHas('intact'), await latestHas('damaged')]).toEqual([false, true]);
+  });
+
+  test('the documented procedure rebuilds the cluster, and the application keeps its certificate', async () => {
+    expectExit(await old.coordinator(['rebuild', ...confirmed]), 6);
+    expectExit(await old.etcdctl(['put', 'key', 'before the loss']), 0);
+    if (auth) {
+      for (const user of ['root', 'app', 'late']) {
+        expectExit(await old.etcdctl(['user', 'add', `${user}:secret`]), 0);
+        expectExit(await old.etcdctl(['user', 'grant-role', user, 'root']), 0);
+      }
+      await old.must(['auth', 'enable', '--yes']);
+    }
+    await old.must(['snapshot', 'upload']);
+    await old.must(['backup', 'verify', ...keys]);
+    const before = await stateBackups();
+    const lostId = old.record()!.bootstrapId;
+    await old.killEverything();
+    for (const name of readdirSync(old.dir)) rmSync(join(old.dir, name), { recursive: true });
+
+    const fresh = address === undefined ? old : await testCluster({ address, nodes: 1 });
+    for (const node of fresh.nodes) {
+      mkdirSync(node.dir, { recursive: true });
+      node.configure({});
+    }
+    const paths: Record<string, string> = {
+      'recovery.txt': recoveryFile,
+      's3.ini': join(safe, 's3.ini'),
+      'cluster.yaml': fresh.topologyFile,
+    };
+    const remaining = [...procedure.matchAll(/^ {4}coordinator (.*?)(?: +#.*)?$/gm)].map(([, line]) => line!);
+    const next = async (code: number, ...more: string[]): Promise<Outcome> => {
+      const words = remaining.shift()!.replace(/ > .*/, '').split(' ');
+      const outcome = await fresh.coordinator([...words.map((word) => paths[word] ?? word), ...more]);
+      expect(outcome.code, `${words.join(' ')} ${describeOutcome(outcome)}`).toBe(code);
+      return outcome;
+    };
+
+    expectExit(await fresh.coordinator(['status']), 2, 'state import s3:latest');
+    expectExit(await next(5), 5, ' rebuild');
+    expect((await fresh.coordinator(['status'])).stdout).not.toContain('none yet');
+    expect(JSON.parse((await next(0, ...confirmed, '-o', 'json')).stdout).missingFiles).toHaveLength(3);
+    expect((await fresh.coordinator(['status'])).stderr).toContain('#undo-a-rebuild');
+    writeFileSync(join(safe, 's3-ca.pem'), front.ca!);
+    // Connections between loopback addresses come from 127.0.0.1.
+    const newNodes = fresh.topologyText().replaceAll('agentPort:', 'ips: [127.0.0.1], agentPort:');
+    const nodeLines = /^( {2}- .*\n)+/m;
+    fresh.writeTopology(
+      (await next(0)).stdout
+        .replace(nodeLines, nodeLines.exec(newNodes)![0])
+        .replace(/"[^"]*\/(agents|state)\.ini"/g, paths['s3.ini']!)
+        .replace(join(old.dir, 's3-ca.pem'), join(safe, 's3-ca.pem')),
+    );
+    expect((await next(0)).stderr).toMatch(/^next: .* install --package/m);
+    expectExit(await fresh.coordinator(['restore', 's3:latest', ...keys, ...confirmed]), 1, ' bootstrap');
+    // These hosts have no ssh, so they get join tokens instead.
+    expect(remaining.shift()).toMatch(/^install /);
+    await fresh.installTokens();
+    await fresh.startAgents();
+    expectExit(await next(0, '--yes'), 0, 'restore s3:latest');
+    expect(fresh.nodes.flatMap((node) => node.etcdPids())).toEqual([]);
+    expect(await stateBackups()).toEqual(before);
+    await withoutSnapshotsOf(lostId, async () =>
       expectExit(
-        await old.coordinator(['backup', 'verify', ...keys]),
-        3,
+        await fresh.coordinator(['restore', 's3:latest', ...keys, ...confirmed]),
+        6,
         'discarded data',
-        'snapshot upload',
-      );
-      expectExit(await verifyLatest(), 6, 'discarded data', 'snapshot verify s3:2');
-      front.fault = 'none';
-      await untilHealthy(old);
-      expect([await latestHas('intact'), await latestHas('damaged')]).toEqual([true, false]);
+      ),
+    );
+    const restored = await next(0, ...confirmed);
+    expect(restored.stderr).toContain('which no archived log continues');
+    expect(restored.stderr).not.toMatch(/previous data is kept|restore undo/);
+    await untilHealthy(fresh);
+    const { clusterId } = await expectBootstrapped(fresh, restored);
+    expect(remaining).toEqual([]);
 
-      await old.must(['restore', 'undo', ...confirmed]);
-      await untilHealthy(old);
-      expect([await latestHas('intact'), await latestHas('damaged')]).toEqual([false, true]);
-    }, 420_000);
+    const read = await runProgram(fresh.binaries.etcdctl, [
+      ...['--endpoints', fresh.nodes[0]!.clientURL, '--command-timeout', '30s', '--dial-timeout', '30s'],
+      ...['--cacert', join(safe, 'app', 'ca.pem')],
+      ...['--cert', join(safe, 'app', 'client.pem'), '--key', join(safe, 'app', 'client-key.pem')],
+      ...['get', 'key', '--print-value-only'],
+    ]);
+    expect(read.stdout.trim(), describeOutcome(read)).toBe('before the loss');
 
-    test('the documented procedure rebuilds the cluster, and the application keeps its certificate', async () => {
-      expectExit(await old.coordinator(['rebuild', ...confirmed]), 6);
-      expectExit(await old.etcdctl(['put', 'key', 'before the loss']), 0);
-      if (auth) {
-        for (const user of ['root', 'app', 'late']) {
-          expectExit(await old.etcdctl(['user', 'add', `${user}:secret`]), 0);
-          expectExit(await old.etcdctl(['user', 'grant-role', user, 'root']), 0);
-        }
-        await old.must(['auth', 'enable', '--yes']);
-      }
-      await old.must(['snapshot', 'upload']);
-      await old.must(['backup', 'verify', ...keys]);
-      const before = await stateBackups();
-      const lostId = old.record()!.bootstrapId;
-      await old.killEverything();
-      for (const name of readdirSync(old.dir)) rmSync(join(old.dir, name), { recursive: true });
-
-      const fresh = address === undefined ? old : await testCluster({ address });
-      for (const node of fresh.nodes) {
-        mkdirSync(node.dir, { recursive: true });
-        node.configure({});
-      }
-      const paths: Record<string, string> = {
-        'recovery.txt': recoveryFile,
-        's3.ini': join(safe, 's3.ini'),
-        'cluster.yaml': fresh.topologyFile,
-      };
-      const remaining = [...procedure.matchAll(/^ {4}coordinator (.*?)(?: +#.*)?$/gm)].map(
-        ([, line]) => line!,
-      );
-      const next = async (code: number, ...more: string[]): Promise<Outcome> => {
-        const words = remaining.shift()!.replace(/ > .*/, '').split(' ');
-        const outcome = await fresh.coordinator([...words.map((word) => paths[word] ?? word), ...more]);
-        expect(outcome.code, `${words.join(' ')} ${describeOutcome(outcome)}`).toBe(code);
-        return outcome;
-      };
-
-      expectExit(await fresh.coordinator(['status']), 2, 'state import s3:latest');
-      expectExit(await next(5), 5, ' rebuild');
-      expect((await fresh.coordinator(['status'])).stdout).not.toContain('none yet');
-      expect(JSON.parse((await next(0, ...confirmed, '-o', 'json')).stdout).missingFiles).toHaveLength(3);
-      expect((await fresh.coordinator(['status'])).stderr).toContain('#undo-a-rebuild');
-      writeFileSync(join(safe, 's3-ca.pem'), front.ca!);
-      // Connections between loopback addresses come from 127.0.0.1.
-      const newNodes = fresh.topologyText().replaceAll('agentPort:', 'ips: [127.0.0.1], agentPort:');
-      const nodeLines = /^( {2}- .*\n)+/m;
-      fresh.writeTopology(
-        (await next(0)).stdout
-          .replace(nodeLines, nodeLines.exec(newNodes)![0])
-          .replace(/"[^"]*\/(agents|state)\.ini"/g, paths['s3.ini']!)
-          .replace(join(old.dir, 's3-ca.pem'), join(safe, 's3-ca.pem')),
-      );
-      expect((await next(0)).stderr).toMatch(/^next: .* install --package/m);
-      expectExit(await fresh.coordinator(['restore', 's3:latest', ...keys, ...confirmed]), 1, ' bootstrap');
-      // These hosts have no ssh, so they get join tokens instead.
-      expect(remaining.shift()).toMatch(/^install /);
-      await fresh.installTokens();
-      await fresh.startAgents();
-      expectExit(await next(0, '--yes'), 0, 'restore s3:latest');
-      expect(fresh.nodes.flatMap((node) => node.etcdPids())).toEqual([]);
-      expect(await stateBackups()).toEqual(before);
-      await withoutSnapshotsOf(lostId, async () =>
-        expectExit(
-          await fresh.coordinator(['restore', 's3:latest', ...keys, ...confirmed]),
-          6,
-          'discarded data',
-        ),
-      );
-      const restored = await next(0, ...confirmed);
-      expect(restored.stderr).toContain('which no archived log continues');
-      expect(restored.stderr).not.toMatch(/previous data is kept|restore undo/);
-      await untilHealthy(fresh);
-      const { clusterId } = await expectBootstrapped(fresh, restored);
-      expect(remaining).toEqual([]);
-
-      const read = await runProgram(fresh.binaries.etcdctl, [
-        ...['--endpoints', fresh.nodes[0]!.clientURL, '--command-timeout', '30s', '--dial-timeout', '30s'],
-        ...['--cacert', join(safe, 'app', 'ca.pem')],
-        ...['--cert', join(safe, 'app', 'client.pem'), '--key', join(safe, 'app', 'client-key.pem')],
-        ...['get', 'key', '--print-value-only'],
-      ]);
-      expect(read.stdout.trim(), describeOutcome(read)).toBe('before the loss');
-
-      expect(await stateBackups()).toHaveLength(before.length + 1);
-      const newest = (await listSnapshots(bucket, 'test')).find(({ complete }) => complete)!;
-      expect(await readDescription(bucket, 'test', newest.name)).toMatchObject({ clusterId });
-      old = fresh;
-    });
-
-    test('after the backup encryption key is rotated, new backups can be verified only with the new recovery file', async () => {
-      const second = join(safe, 'second');
-      await old.must(['backup', 'init', '--rotate', '--recovery-file', second]);
-      await old.must(['apply', '-f', old.topologyFile]);
-      await old.must(['snapshot', 'upload']);
-      await old.must(['backup', 'verify', '--recovery-file', second]);
-      expectExit(await old.coordinator(['backup', 'verify', ...keys]), 7, 'state import s3:2');
-    });
+    expect(await stateBackups()).toHaveLength(before.length + 1);
+    const newest = (await listSnapshots(bucket, 'test')).find(({ complete }) => complete)!;
+    expect(await readDescription(bucket, 'test', newest.name)).toMatchObject({ clusterId });
   });
 });

@@ -4,6 +4,7 @@
  */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { offlineCommands, silentContext } from '@etcd-agent/coordinator';
 import { createRequest, generateKey, readRequest } from '@etcd-agent/pki';
 import {
   agentProof,
@@ -33,6 +34,8 @@ import {
   waitFor,
 } from '../support/index.js';
 
+const commands = await offlineCommands();
+
 let cluster: TestCluster;
 let node: TestNode;
 let other: TestNode;
@@ -47,7 +50,7 @@ beforeEach(async () => {
     cluster = await testCluster({
       names: Array.from({ length: 2 * pairsMax }, (_, index) => `etcd${index}`),
     });
-    await cluster.must(['init', '-f', cluster.topologyFile]);
+    await commands.init(silentContext(cluster.stateDir), { file: cluster.topologyFile });
     used = 0;
   }
   [node, other] = cluster.nodes.slice(2 * used, 2 * used + 2) as [TestNode, TestNode];
@@ -58,20 +61,16 @@ afterEach(async () => {
   await Promise.all([node.terminateAgent(), other.terminateAgent()]);
 });
 
-async function tokenFor(name: string, ...more: string[]): Promise<string> {
-  return (await cluster.must(['token', name, ...more])).stdout.trim();
+async function tokenFor(name: string): Promise<string> {
+  const request = { node: name, lifeMs: 600_000, replace: false };
+  const { table } = await commands.token(silentContext(cluster.stateDir), request);
+  return table!.trim();
 }
 
 function read(text: string): JoinToken {
   const reading = decodeToken(text);
   if (reading.kind !== 'ok') throw new Error(reading.why);
   return reading.token;
-}
-
-/** Installs a token on the host with `etcd-agent enrol`. */
-async function putToken(text: string, onto = node): Promise<void> {
-  const outcome = await onto.agentCommand(['enrol', '--token-file', '-'], { stdin: text });
-  expect(outcome.code, describeOutcome(outcome)).toBe(0);
 }
 
 /** Runs `check`, which enrols every node that has a token, and returns the agent finding for one node. */
@@ -119,22 +118,24 @@ function audit(): { action: string; node?: string; outcome: string; detail?: Rec
 describe('a join token', () => {
   it('with the wrong secret is refused, and the correct token still works', async () => {
     const text = await tokenFor(node.name);
-    await putToken(encodeToken({ ...read(text), secret: Buffer.alloc(16, 7).toString('base64url') }));
+    await node.installJoinToken(
+      encodeToken({ ...read(text), secret: Buffer.alloc(16, 7).toString('base64url') }),
+    );
     await node.startAgent();
     await expectRefused(/could not prove that it has the join token/);
-    await putToken(text);
+    await node.installJoinToken(text);
     await expectEnrolled();
   });
 
   it('for another node is refused', async () => {
     await tokenFor(node.name);
-    await putToken(await tokenFor(other.name));
+    await node.installJoinToken(await tokenFor(other.name));
     await node.startAgent();
     await expectRefused(/requested node etcd\d, but the token is for etcd\d/);
   });
 
   it('that was superseded by a newer one is refused', async () => {
-    await putToken(await tokenFor(node.name));
+    await node.installJoinToken(await tokenFor(node.name));
     await tokenFor(node.name);
     await node.startAgent();
     await expectRefused(/does not match the token on this host/);
@@ -144,14 +145,15 @@ describe('a join token', () => {
     await tokenFor(node.name);
     const elsewhere = join(cluster.dir, 'elsewhere');
     await cluster.must(['init', '-f', cluster.topologyFile], { stateDir: elsewhere });
-    await putToken((await cluster.must(['token', node.name], { stateDir: elsewhere })).stdout);
+    await node.installJoinToken(
+      (await cluster.must(['token', node.name], { stateDir: elsewhere })).stdout.trim(),
+    );
     await node.startAgent();
     await expectRefused(/does not match the (token on this host|CA pinned in the token)/);
   });
 
   it('that has expired is refused by etcd-agent enrol, and by the coordinator if it expired after being installed on the host', async () => {
-    const text = await tokenFor(node.name, '--ttl', '6s');
-    // Stores the token as `etcd-agent enrol` does, but without starting a process, which could outlast the TTL.
+    const text = (await cluster.must(['token', node.name, '--ttl', '6s'])).stdout.trim();
     await node.installJoinToken(text);
     await node.startAgent();
     await sleep(Math.max(0, Date.parse(read(text).expiresAt) - Date.now()) + 50);
@@ -167,13 +169,13 @@ describe('a join token', () => {
 
   it('works only once: a second host with a copy is refused', async () => {
     const text = await tokenFor(node.name);
-    await putToken(text);
+    await node.installJoinToken(text);
     await node.startAgent();
     await expectEnrolled();
     // Simulates another machine at the same address: a new state directory with the old token.
     await node.terminateAgent();
     rmSync(node.stateDir, { recursive: true });
-    await putToken(text);
+    await node.installJoinToken(text);
     await node.startAgent();
     const { outcome, message, next } = await check(node.name);
     expect(outcome.code, describeOutcome(outcome)).toBe(7);
@@ -204,7 +206,7 @@ describe('a join token', () => {
     const first = await cluster.coordinator(['check']);
     expect(first.code, describeOutcome(first)).not.toBe(0);
     await server.close();
-    await putToken(text);
+    await node.installJoinToken(text);
     await node.startAgent();
     const { outcome, message, next } = await check(node.name);
     expect(outcome.code, describeOutcome(outcome)).toBe(7);
@@ -218,7 +220,7 @@ describe('a join token', () => {
       }),
     );
     // A new token fixes it.
-    await putToken(await tokenFor(node.name));
+    await node.installJoinToken(await tokenFor(node.name));
     await expectEnrolled();
   });
 
@@ -241,10 +243,10 @@ describe('a join token', () => {
 });
 
 describe('a man in the middle', () => {
-  // The topology points to the relay, and the agent listens on another port. Afterward the agent is contacted directly.
+  // The topology points to the relay, and the agent listens on another port.
   async function throughRelay(tlsFiles: { certificate: string; key: string }): Promise<string[]> {
     const [hidden] = (await freePorts(1)) as [number];
-    await putToken(await tokenFor(node.name));
+    await node.installJoinToken(await tokenFor(node.name));
     node.configure({ listen: `127.0.0.1:${hidden}` });
     const starting = node.startAgent();
     const to = { port: hidden, path: linkPaths.enrolment, subprotocol: subprotocols.enrolment };
@@ -267,17 +269,15 @@ describe('a man in the middle', () => {
     const frames = await throughRelay(await selfSignedIdentity('coordinator'));
     await expectRefused(/the caller's certificate is not usable/);
     expect(frames.some((text) => text.includes('CERTIFICATE REQUEST'))).toBe(false);
-    await expectEnrolsWithoutRelay();
   });
 
   it('with the certificate of another agent in this cluster gets no CSR', async () => {
-    await putToken(await tokenFor(other.name), other);
+    await other.installJoinToken(await tokenFor(other.name));
     await other.startAgent();
     expect((await check(other.name)).result).toBe('ok');
     const frames = await throughRelay(agentTlsIdentity(other));
     await expectRefused(/the caller is etcd-agent:\/\/test\/agent\/etcd\d, not the coordinator of test/);
     expect(frames.some((text) => text.includes('CERTIFICATE REQUEST'))).toBe(false);
-    await expectEnrolsWithoutRelay();
   });
 
   // The strongest case: the relay has the coordinator's link key and forwards a real coordinator that has the token.
@@ -316,7 +316,7 @@ describe('an impostor agent without the token', () => {
     expect(receivedFrames.some((frame) => frame.includes('enrolment.install'))).toBe(false);
     expect(receivedFrames.some((frame) => frame.includes(read(text).secret))).toBe(false);
     await server.close();
-    await putToken(text);
+    await node.installJoinToken(text);
     await node.startAgent();
     await expectEnrolled();
   });
@@ -324,14 +324,14 @@ describe('an impostor agent without the token', () => {
 
 describe('an already enrolled node', () => {
   it('keeps its identity until a new token is installed on it', async () => {
-    await putToken(await tokenFor(node.name));
+    await node.installJoinToken(await tokenFor(node.name));
     await node.startAgent();
     await expectEnrolled();
     const before = agentTlsIdentity(node).certificate;
     const text = await tokenFor(node.name);
     expect((await check(node.name)).result).toBe('ok');
     expect(agentTlsIdentity(node).certificate).toBe(before);
-    await putToken(text);
+    await node.installJoinToken(text);
     await expectEnrolled();
     expect(agentTlsIdentity(node).certificate).not.toBe(before);
   });

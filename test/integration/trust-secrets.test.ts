@@ -20,7 +20,7 @@ const outcomes: Outcome[] = [];
 const secrets: string[] = [];
 
 beforeAll(async () => {
-  cluster = await testCluster();
+  cluster = await testCluster({ nodes: 2 });
   outcomes.push(await cluster.must(['init', '-f', cluster.topologyFile]));
   for (const node of cluster.nodes) {
     const token = await cluster.must(['token', node.name]);
@@ -44,7 +44,7 @@ beforeAll(async () => {
     outcomes.push(outcome);
   }
   for (const node of cluster.nodes) outcomes.push(await node.agentCommand(['status', '-o', 'json']));
-}, 120_000);
+});
 
 function filesUnder(dir: string): string[] {
   return readdirSync(dir, { withFileTypes: true }).flatMap((entry) => {
@@ -122,7 +122,7 @@ describe('after an enrolment and a bootstrap', () => {
     }
     for (const hosts of owners.values()) expect([...hosts]).toHaveLength(1);
     expect(new Set([...owners.values()].flatMap((hosts) => [...hosts]))).toEqual(
-      new Set(['coordinator', 'etcd0', 'etcd1', 'etcd2']),
+      new Set(['coordinator', 'etcd0', 'etcd1']),
     );
   });
 

@@ -1,8 +1,15 @@
 /** Pastes the undo commands of `data log` on real etcd: from its history, from the archive and after a restore. */
 import { beforeAll, expect, test } from 'vitest';
 import { pasteNext } from '../support/advice.js';
-import { expectExit, rotatingEtcd, sleep, type TestCluster, testCluster } from '../support/index.js';
-import { bootstrapArchived, waitForWindows } from '../worlds/history/archived-cluster.js';
+import {
+  expectExit,
+  rotatingEtcd,
+  skewedClockEnv,
+  sleep,
+  type TestCluster,
+  testCluster,
+} from '../support/index.js';
+import { bootstrapArchived, valuesUnder, waitForWindows } from '../worlds/history/archived-cluster.js';
 
 let cluster: TestCluster;
 
@@ -19,8 +26,6 @@ async function etcdctl(...args: string[]): Promise<string> {
 }
 const write = async (...args: string[]): Promise<number> =>
   JSON.parse(await etcdctl(...args, '-w', 'json')).header.revision;
-const valuesUnder = async (prefix: string) =>
-  (await etcdctl('get', '--prefix', prefix, '--print-value-only')).split('\n').filter(Boolean);
 
 async function putLeased(key: string, seconds: number): Promise<void> {
   const lease = /lease (\w+)/.exec(await etcdctl('lease', 'grant', String(seconds)))![1]!;
@@ -55,7 +60,7 @@ test('among expiries, the undo of a prefix delete restores the newest values and
     `missing, restore:\n${[...names, 'config'].map((name) => `  /app/${name}\n`).join('')}\n`,
   );
   await pasteFromLog(['/app/'], 'to undo', '--yes');
-  expect(await valuesUnder('/app/')).toEqual([...names, 'new config']);
+  expect(await valuesUnder(cluster, '/app/')).toEqual([...names, 'new config']);
 });
 
 test('the undo of one key omits a longer key that was deleted later', async () => {
@@ -63,7 +68,7 @@ test('the undo of one key omits a longer key that was deleted later', async () =
   const revision = await write('del', "/it's é\x1b");
   await write('del', "/it's é\x1b2");
   await pasteFromLog(['/it'], `to undo the delete of 1 key at revision ${revision}`, '--yes');
-  expect(await valuesUnder('/it')).toEqual(["/it's é\x1b"]);
+  expect(await valuesUnder(cluster, '/it')).toEqual(["/it's é\x1b"]);
 });
 
 test('a deleted leased key has no undo, even if its write was compacted', async () => {
@@ -97,7 +102,24 @@ test('after a compaction in the middle of a mass delete, the archive is searched
   }
   await write('del', '--prefix', '/mass/');
   await pasteFromLog(['/mass/'], 'to undo', '--yes');
-  expect(await valuesUnder('/mass/')).toEqual(names);
+  expect(await valuesUnder(cluster, '/mass/')).toEqual(names);
+});
+
+test('data log rejects a period that ends before it starts', async () => {
+  expectExit(
+    await cluster.coordinator(['data', 'log', '/app/', '--since', '1h', '--until', '2h']),
+    2,
+    'before --until',
+  );
+});
+
+test.each([
+  ['1', 'before the recovery window'],
+  ['99999', 'after the end'],
+])('revision %s is refused, and the suggested revision works', async (until, reason) => {
+  const outcome = await cluster.coordinator(['snapshot', 'verify', '--until', until]);
+  expectExit(outcome, 6, reason);
+  expectExit(await pasteNext(outcome), 0);
 });
 
 test('after a restore, the previous history is listed, and its undo and its next page work', async () => {
@@ -108,7 +130,18 @@ test('after a restore, the previous history is listed, and its undo and its next
   const page = await pasteFromLog(['/old/', '--limit', '1'], 'for older changes');
   expect(page.stdout).toMatch(/abandoned +create .* \/old\/b/);
   await pasteFromLog(['/old/'], 'to undo', '--yes');
-  expect(await valuesUnder('/old/')).toEqual(['a1', 'a2']);
+  expect(await valuesUnder(cluster, '/old/')).toEqual(['a1', 'a2']);
   const previous = await pasteFromLog(['/old/', '--limit', '2'], 'to search the history before a restore');
   expect(previous.stdout).toMatch(/abandoned +delete/);
+});
+
+test('an agent with a wrong clock resolves no time', async () => {
+  await waitForWindows(cluster);
+  await cluster.nodes[0]!.terminateAgent();
+  await cluster.nodes[0]!.startAgent(skewedClockEnv('+10m'));
+  expectExit(
+    await cluster.coordinator(['data', 'restore', '/app/', '--until', '1s', '--yes']),
+    6,
+    /clock of etcd0 is .* ahead/,
+  );
 });

@@ -1,134 +1,122 @@
-/**
- * etcd is upgraded externally, one member at a time, by replacing its binary. Snapshots from every stage can be
- * verified and restored, no downgrade is advised, and each etcd.conf matches its member's version.
- */
-import { mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+/** One cluster is upgraded from etcd 3.4 to 3.6, with mistakes and faults on the way. The tests build on each other. */
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import {
-  describeOutcome,
-  etcdVersions,
+  type Archive,
+  type EtcdVersion,
+  etcdBinaries,
   expectExit,
-  root,
-  type TestCluster,
-  type TestNode,
-  testCluster,
+  runProgram,
+  tarOf,
   waitFor,
 } from '../support/index.js';
-import { requestV2 } from '../worlds/loopback/etcd-access.js';
+import { needs } from '../tools/needs.js';
+import { changeMembers } from '../worlds/loopback/etcd-access.js';
+import { UpgradeWorld } from '../worlds/loopback/upgrades.js';
 
-const from = '3.4.23';
-/** Only the versions that are installed. */
-const path = (['3.5.30', '3.6.18', '3.7.5'] as const).filter((version) => etcdVersions.includes(version));
+describe.runIf(needs('etcd 3.4.23', 'etcd 3.5.37', 'etcd 3.6.18'))('from etcd 3.4 to 3.6', () => {
+  const subject = new UpgradeWorld();
+  beforeAll(() =>
+    subject.start('3.4.23', 'options: { ETCD_EXPERIMENTAL_BACKEND_BBOLT_FREELIST_TYPE: map },'),
+  );
 
-describe('a cluster bootstrapped with etcd 3.4', () => {
-  let cluster: TestCluster;
-
-  beforeAll(async () => {
-    cluster = await testCluster({ version: from, nodes: 2 });
-    for (const node of cluster.nodes) install(node, from);
-    await cluster.prepare();
-    expectExit(await cluster.bootstrap(), 0);
-    return () => cluster.close();
+  test('authentication blocks the upgrade until it is disabled', async () => {
+    await subject.select('3.5.37');
+    expectExit(await subject.run('auth', 'enable', '--yes'), 0);
+    expectExit(await subject.upgrade('--yes'), 6, 'nothing was changed', /next: .* auth disable/);
+    expectExit(await subject.run('auth', 'disable', '--yes'), 0);
   });
 
-  test.each(path)('stays manageable through an external upgrade to etcd %s', async (version) => {
-    const [first, ...others] = cluster.nodes as [TestNode, ...TestNode[]];
-    await refusesToRestart(first, version);
-    await upgrade(first, version);
-    const midway = await cluster.coordinator(['check']);
-    expect(midway.stderr).toMatch(/an etcd upgrade is in progress/);
-    await verified(`midway-${version}.db`);
-    for (const node of others) await upgrade(node, version);
-    const outcome = await cluster.coordinator(['check']);
-    expect(outcome.stdout + outcome.stderr, describeOutcome(outcome)).not.toMatch(
-      /install etcd|etcd-version +fail/,
-    );
-    const file = await verified(`after-${version}.db`);
-    const plan = await cluster.coordinator(['restore', file, '--dry-run']);
-    expect(plan.code, describeOutcome(plan)).toBe(0);
-    expect((cluster.record() as unknown as { etcdVersion: string }).etcdVersion).toBe(version);
-    for (const node of cluster.nodes) {
-      const conf = node.read('etc', 'etcd.conf')!;
-      // Only etcd 3.4 needs pre-vote to be enabled explicitly.
-      expect(conf).not.toContain('ETCD_PRE_VOTE');
-      expect(conf.includes('ETCD_FEATURE_GATES'), conf).toBe(version >= '3.6');
-    }
+  test('with only one member upgraded, auth status crashes no member, auth enable is refused, and status advises finishing the upgrade', async () => {
+    await subject.upgradeOnly(subject.node(0));
+    // Commands ask the first follower, which has to be the canary.
+    await subject.world.makeLeader(subject.node(2));
+    const pids = subject.world.cluster.etcdPids();
+    expectExit(await subject.run('auth', 'status'), 0);
+    expectExit(await subject.run('auth', 'enable', '--yes'), 6, 'etcd 3.4 and 3.5');
+    const status = await subject.run('status');
+    expectExit(status, 0, /next: .* upgrade/);
+    expect(status.stdout).toContain('an upgrade is unfinished');
+    expect(subject.world.cluster.etcdPids()).toEqual(pids);
   });
 
-  /** A restart would start the upgrade without its safety checks. */
-  async function refusesToRestart(node: TestNode, version: string): Promise<void> {
-    install(node, version);
-    for (const command of [
-      ['restart', node.name],
-      ['quota', 'set', '3GiB'],
-    ]) {
-      const refused = await cluster.coordinator([...command, '--yes']);
-      expect(refused.code, describeOutcome(refused)).toBe(6);
-      expect(refused.stderr).toContain(`would restart with ${version}`);
-      expect(refused.stderr).toMatch(/next: .* upgrade$/m);
-    }
-    const { stdout, stderr } = await cluster.coordinator(['status']);
-    expect(stdout).toContain(`${node.name} has a pending restart: `);
-    expect(stderr).toMatch(/next: .* upgrade$/m);
-    expect(stderr).not.toContain('restart --pending');
-  }
+  test('only the upgraded member gets the new name of a renamed option', () => {
+    const configured = (variable: string) => subject.world.nodes.map((node) => node.confValue(variable));
+    expect(configured('ETCD_BACKEND_BBOLT_FREELIST_TYPE')).toEqual(['map', undefined, undefined]);
+    expect(configured('ETCD_EXPERIMENTAL_BACKEND_BBOLT_FREELIST_TYPE')).toEqual([undefined, 'map', 'map']);
+  });
 
-  async function verified(name: string): Promise<string> {
-    const file = join(cluster.dir, name);
-    const saved = await cluster.coordinator(['snapshot', 'save', file, '--verify']);
-    expect(saved.code, describeOutcome(saved)).toBe(0);
-    return file;
-  }
-
-  /** Replaces the binary and restarts etcd, as a package manager would. */
-  async function upgrade(node: TestNode, version: string): Promise<void> {
-    install(node, version);
-    await node.killEtcd();
-    await waitFor(`etcd ${version} to serve on ${node.name}`, async () => {
-      const { stdout } = await cluster.etcdctl(['endpoint', 'status', '-w', 'json'], [node]);
-      const health = await cluster.etcdctl(['endpoint', 'health'], [node]);
-      return health.code === 0 && stdout.includes(`"version":"${version}"`);
+  test('the upgrade completes even if etcdctl auth status has crashed the members that still run 3.4', async () => {
+    await subject.world.round(async () => {
+      const env = {
+        ...(await subject.world.cluster.etcdctlVariables()),
+        ETCDCTL_ENDPOINTS: subject.node(0).clientURL,
+      };
+      await runProgram(etcdBinaries('3.5.37').etcdctl, ['auth', 'status'], { env });
+      await waitFor(
+        'both old members to crash',
+        () =>
+          [subject.node(1), subject.node(2)].every((each) =>
+            each.read('agent', 'etcd.log')!.includes('panic'),
+          ),
+        60_000,
+      );
+      expect((await subject.run('status')).stderr.match(/^next: .*/m)?.[0]).toMatch(/ upgrade/);
+      expectExit(await subject.upgrade('--yes'), 0);
     });
-  }
+    await subject.expectVersions('3.5.37', '3.5.37', '3.5.37');
+    expect(readdirSync(subject.world.cluster.dir), 'the snapshot from before the upgrade').toContainEqual(
+      expect.stringMatching(/\.db$/),
+    );
+  });
+
+  test('rolls back the first member if it fails to start with the new version', async () => {
+    await subject.select(brokenArchive(subject.world.cluster.dir, '3.6.18'));
+    await subject.world.round(async () =>
+      expectExit(await subject.upgrade('--yes'), 3, /etcd\d failed after the change and was rolled back/),
+    );
+    await subject.expectVersions('3.5.37', '3.5.37', '3.5.37');
+  });
+
+  test('a working build of the same version upgrades members without an outage', async () => {
+    await subject.select('3.6.18');
+    await subject.world.roundWithoutOutage(async () => {
+      await subject.upgradeOnly(subject.node(0));
+      await subject.upgradeOnly(subject.node(1));
+    });
+    await subject.expectVersions('3.6.18', '3.6.18', '3.5.37');
+  });
+
+  test('if the last member on 3.5 is removed mid-upgrade, it rejoins running 3.6', async () => {
+    const id = await subject.world.memberId(subject.node(2));
+    await subject.world.round(() => changeMembers(subject.world.cluster, subject.node(0), 'remove', id), {
+      repaired: [subject.node(2)],
+      withinMs: 120_000,
+    });
+    await subject.expectVersions('3.6.18', '3.6.18', '3.6.18');
+  });
+
+  test('a rerun records the new version without restarting a member', async () => {
+    const { cluster } = subject.world;
+    const pids = cluster.etcdPids();
+    expectExit(await subject.upgrade('--yes'), 0);
+    expect(cluster.record()).toMatchObject({ etcdVersion: '3.6.18' });
+    expect(cluster.etcdPids()).toEqual(pids);
+  });
 });
 
-const all = ['3.3.25', '3.4.23', '3.5.37', '3.6.18', '3.7.5'] as const;
-
-test.skipIf(!all.every((version) => etcdVersions.includes(version)))(
-  'upgrade uses the binaries that a package manager installed, even after v2 API use',
-  async () => {
-    const cluster = await testCluster({ version: all[0], nodes: 1 });
-    onTestFinished(() => cluster.close());
-    const node = cluster.nodes[0]!;
-    install(node, all[0]);
-    const text = readFileSync(cluster.topologyFile, 'utf8');
-    cluster.writeTopology(text.replace('etcd: {', 'etcd: { snapshotCount: 1000,'));
-    await cluster.prepare();
-    expectExit(await cluster.bootstrap(), 0);
-    expect(await requestV2(cluster, node, 'PUT', 'flannel')).toBe(201);
-    expect(await requestV2(cluster, node, 'DELETE', 'flannel')).toBe(200);
-    for (const version of all.slice(1)) {
-      install(node, version);
-      const outcome = await cluster.coordinator(
-        ['upgrade', '--yes', '--snapshot', `${cluster.dir}/${version}.db`],
-        { timeoutMs: 300_000 },
-      );
-      expect(outcome.code, describeOutcome(outcome)).toBe(0);
-      expect((cluster.record() as unknown as { etcdVersion: string }).etcdVersion).toBe(version);
-      // The v2 requests stay in the raft log until the upgrade to etcd 3.6, which would have to replay them.
-      expect(outcome.stderr.includes('Truncate the raft logs')).toBe(version === '3.6.18');
-    }
-  },
-);
-
-/** Links etcd and its tools into the directory that agent.yaml names. */
-function install(node: TestNode, version: string): void {
-  const directory = join(node.dir, 'programs');
-  mkdirSync(directory, { recursive: true });
-  for (const name of ['etcd', 'etcdctl', 'etcdutl']) {
-    rmSync(join(directory, name), { force: true });
-    symlinkSync(join(root, '.cache', 'etcd', version, name), join(directory, name));
-  }
-  node.configure({ etcdBinary: join(directory, 'etcd') });
+/** Passes the rehearsal on an empty data directory, but exits on a real member: it expects other WAL file names. */
+function brokenArchive(parent: string, version: EtcdVersion): Archive {
+  const directory = join(parent, 'broken');
+  mkdirSync(directory);
+  const { etcd, etcdctl, etcdutl } = etcdBinaries(version);
+  const binary = readFileSync(etcd);
+  const format = '%016x-%016x.wal';
+  for (let at = binary.indexOf(format); at >= 0; at = binary.indexOf(format, at))
+    binary.write('%016x_%016x.wal', at);
+  writeFileSync(join(directory, 'etcd'), binary, { mode: 0o755 });
+  copyFileSync(etcdctl, join(directory, 'etcdctl'));
+  copyFileSync(etcdutl!, join(directory, 'etcdutl'));
+  return tarOf(join(parent, 'broken.tar.gz'), parent, 'broken');
 }

@@ -23,9 +23,13 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
+import { testSampler } from '../support/test-sampler.js';
+import { needs } from '../tools/needs.js';
 import { eventLines, journalOf, newestEvent, repairsOf } from '../worlds/loopback/agent-record.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
+
+const sampledTest = testSampler(3);
 
 const confirmed = ['--yes', '--confirm', 'test'];
 const disks = new Map<string, SmallDisk>();
@@ -38,7 +42,7 @@ let etcd2: TestNode;
 let spare: TestNode;
 let spareEntry: unknown;
 
-describe.skipIf(process.getuid?.() !== 0 && process.env.CI === undefined)('walDir', () => {
+describe.runIf(needs('root'))('walDir', () => {
   beforeAll(async () => {
     world = await HealingWorld.start({
       version: rotatingEtcd('3.4.23'),
@@ -116,7 +120,7 @@ describe.skipIf(process.getuid?.() !== 0 && process.env.CI === undefined)('walDi
     expect(walDirOn(etcd2)).toBe(join(path, 'a'));
   });
 
-  test('restore creates new WALs on the WAL disks, and undo brings back the old data', async () => {
+  sampledTest('restore creates new WALs on the WAL disks, and undo brings back the old data', async () => {
     const file = join(cluster.dir, 'saved.db');
     await etcdctl(cluster, etcd0, ['put', 'key', 'saved']);
     await etcdctl(cluster, etcd0, ['snapshot', 'save', file]);
@@ -144,23 +148,24 @@ describe.skipIf(process.getuid?.() !== 0 && process.env.CI === undefined)('walDi
     expect(existsSync(join(etcd0.dir, 'unmounted'))).toBe(false);
   });
 
-  test('apply moves a WAL to another directory and into the data directory without replacing members', async () => {
-    const ids = await Promise.all(members.map((node) => world.memberId(node)));
-    const old = [homeOf(etcd0), homeOf(etcd1)];
-    const walDir = join(diskOf(etcd0), 'b');
-    await world.roundWithoutOutage(() => apply(0, { etcd0: walDir, etcd1: undefined }), { of: members });
-    expect([walDirOn(etcd0), homeOf(etcd1)]).toEqual([walDir, join(etcd1.dataDir, 'member')]);
-    expect(old.filter(existsSync)).toEqual([]);
-    expect(await Promise.all(members.map((node) => world.memberId(node)))).toEqual(ids);
-  });
+  sampledTest(
+    'apply moves a WAL to another directory, into the data directory and out of it without replacing members',
+    async () => {
+      const ids = await Promise.all(members.map((node) => world.memberId(node)));
+      const old = [homeOf(etcd0), homeOf(etcd1)];
+      const walDir = join(diskOf(etcd0), 'b');
+      await world.roundWithoutOutage(() => apply(0, { etcd0: walDir, etcd1: undefined }), { of: members });
+      expect([walDirOn(etcd0), homeOf(etcd1)]).toEqual([walDir, join(etcd1.dataDir, 'member')]);
+      expect(old.filter(existsSync)).toEqual([]);
+      expect(await Promise.all(members.map((node) => world.memberId(node)))).toEqual(ids);
 
-  test('apply moves a WAL out of the data directory', async () => {
-    await world.roundWithoutOutage(() => apply(0, { etcd1: diskOf(etcd1) }), { of: members });
-    expect(walDirOn(etcd1)).toBe(diskOf(etcd1));
-    await expectExit(0, 'status');
-  });
+      await world.roundWithoutOutage(() => apply(0, { etcd1: diskOf(etcd1) }), { of: members });
+      expect(walDirOn(etcd1)).toBe(diskOf(etcd1));
+      await expectExit(0, 'status');
+    },
+  );
 
-  test('recover rebuilds the cluster from one member with a separate WAL', async () => {
+  sampledTest('recover rebuilds the cluster from one member with a separate WAL', async () => {
     await etcdctl(cluster, etcd0, ['put', 'key', 'last']);
     await cluster.killEverything();
     rmSync(homeOf(etcd1), { recursive: true });
@@ -172,7 +177,7 @@ describe.skipIf(process.getuid?.() !== 0 && process.env.CI === undefined)('walDi
     for (const node of members) expect(walDirOn(node)).toContain(diskOf(node));
   });
 
-  test('a new node is refused until its WAL disk is mounted', async () => {
+  sampledTest('a new node is refused until its WAL disk is mounted', async () => {
     const topology = parse(storedTopology());
     topology.nodes.push(spareEntry);
     cluster.writeTopology(stringify(topology));
@@ -190,36 +195,39 @@ describe.skipIf(process.getuid?.() !== 0 && process.env.CI === undefined)('walDi
     expect(walDirOn(spare)).toBe(join(diskOf(spare), 'a'));
   });
 
-  test('a one-member cluster gets a new WAL from bootstrap --reset, and keeps its data when apply moves the WAL', async () => {
-    const single = await testCluster({ nodes: 1 });
-    const node = single.nodes[0]!;
-    const setWalDir = (walDir: string) => {
-      const topology = parse(readFileSync(single.topologyFile, 'utf8'));
-      single.writeTopology(stringify({ ...topology, etcd: { ...topology.etcd, walDir } }));
-    };
-    mount(diskOf(node));
-    try {
-      setWalDir(diskOf(node));
-      await single.prepare();
-      await single.must(['bootstrap', '--yes']);
-      const first = homeOf(node);
-      // Only an unfinished bootstrap without a quorum can be reset.
-      await single.killEverything();
-      rmSync(join(first, 'wal'), { recursive: true });
-      await single.startAgents();
-      const unfinished = { ...single.record(), completedAt: undefined };
-      writeFileSync(join(single.stateDir, 'bootstrap.json'), JSON.stringify(unfinished));
-      await single.must(['bootstrap', '--reset', '--yes']);
-      expect(homeOf(node)).not.toBe(first);
-      await etcdctl(single, node, ['put', 'key', 'kept']);
-      setWalDir(join(diskOf(node), 'new'));
-      await single.must(['apply', '-f', single.topologyFile, '--yes']);
-      expect(walDirOn(node)).toBe(join(diskOf(node), 'new'));
-      expect(await etcdctl(single, node, ['get', 'key'])).toContain('kept');
-    } finally {
-      await single.killEverything();
-    }
-  });
+  sampledTest(
+    'a one-member cluster gets a new WAL from bootstrap --reset, and keeps its data when apply moves the WAL',
+    async () => {
+      const single = await testCluster({ nodes: 1 });
+      const node = single.nodes[0]!;
+      const setWalDir = (walDir: string) => {
+        const topology = parse(readFileSync(single.topologyFile, 'utf8'));
+        single.writeTopology(stringify({ ...topology, etcd: { ...topology.etcd, walDir } }));
+      };
+      mount(diskOf(node));
+      try {
+        setWalDir(diskOf(node));
+        await single.prepare();
+        await single.must(['bootstrap', '--yes']);
+        const first = homeOf(node);
+        // Only an unfinished bootstrap without a quorum can be reset.
+        await single.killEverything();
+        rmSync(join(first, 'wal'), { recursive: true });
+        await single.startAgents();
+        const unfinished = { ...single.record(), completedAt: undefined };
+        writeFileSync(join(single.stateDir, 'bootstrap.json'), JSON.stringify(unfinished));
+        await single.must(['bootstrap', '--reset', '--yes']);
+        expect(homeOf(node)).not.toBe(first);
+        await etcdctl(single, node, ['put', 'key', 'kept']);
+        setWalDir(join(diskOf(node), 'new'));
+        await single.must(['apply', '-f', single.topologyFile, '--yes']);
+        expect(walDirOn(node)).toBe(join(diskOf(node), 'new'));
+        expect(await etcdctl(single, node, ['get', 'key'])).toContain('kept');
+      } finally {
+        await single.killEverything();
+      }
+    },
+  );
 });
 
 function diskOf(node: TestNode): string {

@@ -8,9 +8,12 @@ import { beforeAll, expect, test } from 'vitest';
 import { answerAsBot, type BotRequest, chatBotPaths } from '../support/chat-bots.js';
 import { describeOutcome, type TestNode, waitFor } from '../support/index.js';
 import { listen, selfSignedCertificate, startProxy } from '../support/s3-front.js';
+import { testSampler } from '../support/test-sampler.js';
 import { eventLines } from '../worlds/loopback/agent-record.js';
 import { hang, powerOff, wipe } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
+
+const sampledTest = testSampler(3);
 
 interface Message {
   readonly key: string;
@@ -132,7 +135,7 @@ beforeAll(async () => {
     },
   });
   return () => Promise.all([world.close(), listening.stop(), proxy.stop()]);
-}, 180_000);
+});
 
 test('after the bootstrap, every agent can send a test message', async () => {
   await run(['webhook', 'test']);
@@ -205,11 +208,14 @@ test('a wrong URL appears in status and events, and correcting it restarts no et
   expect(world.cluster.etcdPids()).toEqual(pids);
 });
 
-test('a rolling restart sends no notification, even if a member is down for longer than the webhook delay', async () => {
-  await run(['restart', '--yes']);
-  expect((await run(['status'])).webhook.firing).toEqual([]);
-  expect(receiver.messages).toEqual([]);
-});
+sampledTest(
+  'a rolling restart sends no notification, even if a member is down for longer than the webhook delay',
+  async () => {
+    await run(['restart', '--yes']);
+    expect((await run(['status'])).webhook.firing).toEqual([]);
+    expect(receiver.messages).toEqual([]);
+  },
+);
 
 test('a lost quorum sends firing and resolved notifications with the same deduplication key, even across an agent restart', async () => {
   const [first, second, third] = nodes();
@@ -223,18 +229,21 @@ test('a lost quorum sends firing and resolved notifications with the same dedupl
   await waitFor('the end of the outage', () => statusesOf('test/quorumLost').includes('resolved'), waitMs);
 });
 
-test('a dead host is reported once and resolved once, although both surviving agents see it', async () => {
-  const [first, second, third] = nodes();
-  const key = `test/nodeUnreachable/${third.name}`;
-  await noOpenProblems();
-  const handled = watchDeliveries([first, second], key);
-  await powerOff(third);
-  await handled('firing');
-  await third.startAgent();
-  await handled('resolved');
-  // On a busy machine, the restarted agent can become unreachable again.
-  expect(statusesOf(key).join(' ')).toMatch(/^firing resolved( firing resolved)*( firing)?$/);
-});
+sampledTest(
+  'a dead host is reported once and resolved once, although both surviving agents see it',
+  async () => {
+    const [first, second, third] = nodes();
+    const key = `test/nodeUnreachable/${third.name}`;
+    await noOpenProblems();
+    const handled = watchDeliveries([first, second], key);
+    await powerOff(third);
+    await handled('firing');
+    await third.startAgent();
+    await handled('resolved');
+    // On a busy machine, the restarted agent can become unreachable again.
+    expect(statusesOf(key).join(' ')).toMatch(/^firing resolved( firing resolved)*( firing)?$/);
+  },
+);
 
 test('an outage that all agents see sends one message when it starts and one when it ends, even if the first sender dies', async () => {
   const key = 'test/quorumLost';

@@ -6,6 +6,8 @@ export interface Options {
   /** From 1. Undefined selects every shard. */
   readonly shard: number | undefined;
   readonly rotation: number;
+  /** Runs the required jobs, and then others while they fit within this many minutes. */
+  readonly minutes: number | undefined;
   readonly list: boolean;
   /** File filters and Vitest options. */
   readonly vitestArgs: readonly string[];
@@ -20,7 +22,7 @@ export function parseOptions(args: readonly string[], readCommit: () => string):
   const vitestArgs: string[] = [];
   const rest = args.filter((arg) => arg !== '--list');
   for (let arg = rest.shift(); arg !== undefined; arg = rest.shift()) {
-    const [, name, value] = /^--(shard|rotation)(?:=(.*))?$/.exec(arg) ?? [];
+    const [, name, value] = /^--(shard|rotation|within)(?:=(.*))?$/.exec(arg) ?? [];
     if (name === undefined) vitestArgs.push(arg);
     else given.set(name, value ?? rest.shift() ?? '');
   }
@@ -35,5 +37,11 @@ export function parseOptions(args: readonly string[], readCommit: () => string):
   const list = args.includes('--list');
   if ((shard !== undefined || list) && vitestArgs.length > 0)
     throw new Error(`${list ? '--list' : '--shard'} cannot be combined with "${vitestArgs.join(' ')}"`);
-  return { shard, rotation: numberOf('rotation', 0, rotations - 1) ?? 0, list, vitestArgs };
+  const within = given.get('within');
+  if (within !== undefined && !/^\d+$/.test(within))
+    throw new Error(`--within must be a number of minutes, not "${within}"`);
+  if (within !== undefined && (shard !== undefined || vitestArgs.length > 0))
+    throw new Error('--within cannot be combined with --shard or a filter');
+  const minutes = within === undefined ? undefined : Number(within);
+  return { shard, minutes, rotation: numberOf('rotation', 0, rotations - 1) ?? 0, list, vitestArgs };
 }

@@ -1,37 +1,50 @@
 /** Divides the jobs into shards, and decides which job starts next. */
+import { slots } from '../hosts/lab/paths.js';
 import { jobSeconds, type Project, projectOf } from '../jobs.js';
 import { rotations } from '../support/rotation.js';
+import { readClaims } from './claims.js';
 
-/** A shard must also fit into a CI run on a machine that takes twice the listed durations. */
+/** The GitHub workflow runs the shards in parallel. */
 export const shards = 8;
 
-/** More clusters than this on two cores cause timeouts in each other. */
-export const jobsAtOnce = 4;
+/** Beyond the minimum, a job starts only while CPU time is idle: an overloaded machine causes timeouts. */
+export const jobsAtOnce = { min: 3, typical: 4, max: 6 } as const;
+const idleCoresMin = 0.3;
 
-/** The number of lab slots of a checkout. */
-const hostJobsAtOnce = 2;
+/** The margin for a job that takes longer than its listed duration. */
+const durationMargin = 1.3;
 
 export interface Job {
   readonly file: string;
   readonly project: Project;
   readonly seconds: number;
+  /** Proves a claim that every CI run must check. */
+  readonly isRequired: boolean;
 }
 
-/** Longest first. */
+const requiredFiles = new Set(readClaims().flatMap(({ isRequired, file }) => (isRequired ? [file] : [])));
+
+/** Longest first, with the timed jobs at the end. */
 export const allJobs: readonly Job[] = Object.entries(jobSeconds)
-  .map(([file, seconds]) => ({ file, project: projectOf(file), seconds }))
-  .sort((a, b) => b.seconds - a.seconds);
+  .map(([file, seconds]) => ({
+    file,
+    project: projectOf(file),
+    seconds,
+    isRequired: requiredFiles.has(file),
+  }))
+  .sort((a, b) => Number(isTimed(a)) - Number(isTimed(b)) || b.seconds - a.seconds);
 
 /**
  * Gives each job to the shard with the least work so far. Host jobs are distributed first, because fewer of them can
  * run at once.
  * @param shard from 1
- * @returns its jobs, longest first
  */
 export function jobsOfShard(shard: number): readonly Job[] {
   const totals = Array.from({ length: shards }, () => 0);
   const assigned = new Set<Job>();
-  const hostsFirst = allJobs.toSorted((a, b) => Number(isHostJob(b)) - Number(isHostJob(a)));
+  const hostsFirst = allJobs.toSorted(
+    (a, b) => Number(isHostJob(b)) - Number(isHostJob(a)) || b.seconds - a.seconds,
+  );
   for (const job of hostsFirst) {
     const index = totals.indexOf(Math.min(...totals));
     totals[index]! += job.seconds;
@@ -46,12 +59,42 @@ export function selectionOfCommit(commit: string): { shard: number; rotation: nu
   return { shard: (number % shards) + 1, rotation: Math.floor(number / shards) % rotations };
 }
 
-/** Returns the first waiting job that can run alongside the running ones. A timed job runs alone, at the end. */
-export function nextJob(waiting: readonly Job[], running: readonly Job[]): Job | undefined {
-  if (running.length >= jobsAtOnce) return undefined;
-  const untimed = waiting.filter(({ project }) => project !== 'timed');
-  if (untimed.length === 0) return running.length === 0 ? waiting[0] : undefined;
-  return untimed.find((job) => !isHostJob(job) || running.filter(isHostJob).length < hostJobsAtOnce);
+/** Puts the required jobs first. Each rotation starts the others at a different job, because a time limit cuts off the end. */
+export function requiredFirst(jobs: readonly Job[], rotation: number): readonly Job[] {
+  const others = jobs.filter(({ isRequired }) => !isRequired);
+  const offset = Math.floor((others.length * rotation) / rotations);
+  return [
+    ...jobs.filter(({ isRequired }) => isRequired),
+    ...others.slice(offset),
+    ...others.slice(0, offset),
+  ];
+}
+
+export interface Capacity {
+  readonly idleCores: number;
+  /** Infinity without a time limit. */
+  readonly secondsLeft: number;
+  /** The measured duration of the finished jobs, divided by their listed duration. */
+  readonly slowdown: number;
+}
+
+/** Returns the first waiting job that can start now. A timed job runs alone. The time limit never excludes a required job. */
+export function nextJob(
+  waiting: readonly Job[],
+  running: readonly Job[],
+  { idleCores, secondsLeft, slowdown }: Capacity,
+): Job | undefined {
+  const limit = idleCores >= idleCoresMin ? jobsAtOnce.max : jobsAtOnce.min;
+  if (running.length >= limit || running.some(isTimed)) return undefined;
+  const hasLabSlot = running.filter(isHostJob).length < slots.length;
+  const job = waiting
+    .filter(({ isRequired, seconds }) => isRequired || seconds * slowdown * durationMargin <= secondsLeft)
+    .find((each) => hasLabSlot || !isHostJob(each));
+  return job !== undefined && isTimed(job) && running.length > 0 ? undefined : job;
+}
+
+function isTimed({ project }: Job): boolean {
+  return project === 'timed';
 }
 
 export function isHostJob({ project }: Job): boolean {

@@ -1,12 +1,14 @@
 /** Runs jobs in one queue, each in its own Vitest process with its own ports, log and result file. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { constants, setPriority } from 'node:os';
 import { join, relative } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { setup as removeAbandonedLabs } from '../hosts/lab/leftovers.js';
 import { firstPort, portsPerWorker } from '../support/ports.js';
 import { root } from '../support/programs.js';
+import { IdleMeter, sampleMs } from './idle-meter.js';
 import { isHostJob, type Job, nextJob } from './plan.js';
 
 /** Jobs that only compute yield the CPU to those that have timeouts. */
@@ -17,11 +19,14 @@ const logs = join(root, '.cache', 'vitest');
 
 export interface QueueOptions {
   readonly env: NodeJS.ProcessEnv;
+  /** The time limit, counted from the start of this process. */
+  readonly minutes: number | undefined;
   /** Returns the arguments of a Vitest run that stores its results under `name`. */
   readonly vitestArgs: (name: string, args: string[]) => string[];
 }
 
 export interface JobResult {
+  readonly job: Job;
   readonly name: string;
   readonly code: number;
   readonly seconds: number;
@@ -37,7 +42,10 @@ interface RunningJob {
   readonly result: Promise<JobResult>;
 }
 
-/** Prints a line for each job when it finishes. After a signal, stops the running jobs and exits. */
+/**
+ * Prints a line for each job when it finishes. After a signal, stops the running jobs and exits.
+ * @returns the results of the jobs that ran
+ */
 export async function runJobs(jobs: readonly Job[], options: QueueOptions): Promise<JobResult[]> {
   mkdirSync(logs, { recursive: true });
   const waiting = [...jobs];
@@ -50,21 +58,33 @@ export async function runJobs(jobs: readonly Job[], options: QueueOptions): Prom
     for (const { child } of running) terminateGroup(child);
   };
   for (const signal of stopSignals) process.on(signal, stop);
-  while (waiting.length + running.length > 0) {
+  const idle = new IdleMeter();
+  const limitSeconds = (options.minutes ?? Number.POSITIVE_INFINITY) * 60;
+  for (;;) {
     const job = nextJob(
       waiting,
       running.map((each) => each.job),
+      {
+        idleCores: idle.sample(),
+        secondsLeft: limitSeconds - process.uptime(),
+        slowdown: slowdownOf(results),
+      },
     );
     if (job !== undefined) {
       waiting.splice(waiting.indexOf(job), 1);
       running.push(start(job, running, options));
       continue;
     }
-    const finished = await Promise.race(running.map((each) => each.result.then(() => each)));
+    if (running.length === 0) break;
+    const finished = await Promise.race([
+      ...running.map((each) => each.result.then(() => each)),
+      sleep(sampleMs, undefined, { ref: false }),
+    ]);
+    if (finished === undefined) continue;
     running.splice(running.indexOf(finished), 1);
     const result = await finished.result;
     results.push(result);
-    if (signalCode === undefined) report(finished.job, result, `[${results.length}/${jobs.length}]`);
+    if (signalCode === undefined) report(result, `[${results.length}/${jobs.length}]`);
   }
   for (const signal of stopSignals) process.off(signal, stop);
   if (signalCode === undefined) return results;
@@ -77,6 +97,7 @@ function start(job: Job, running: readonly RunningJob[], { env, vitestArgs }: Qu
   const labSlot = lowestFree(running.filter((each) => isHostJob(each.job)).map((each) => each.labSlot));
   const name = job.file.replace(/\.test\.\w+$/, '').replaceAll('/', '-');
   const log = openSync(logOf(name), 'w');
+  rmSync(commandLogOf(name), { force: true });
   const args = vitestArgs(name, ['--project', job.project, job.file]);
   const startedMs = performance.now();
   const child = spawn(process.execPath, [join(root, 'node_modules/vitest/vitest.mjs'), ...args], {
@@ -84,6 +105,7 @@ function start(job: Job, running: readonly RunningJob[], { env, vitestArgs }: Qu
     env: {
       ...env,
       NO_COLOR: '1',
+      ETCD_AGENT_TEST_COMMAND_LOG: commandLogOf(name),
       ETCD_AGENT_TEST_PORTS: String(firstPort + worker * portsPerWorker),
       ...(isHostJob(job) && { ETCD_AGENT_TEST_SLOT: String(labSlot + 1) }),
     },
@@ -94,6 +116,7 @@ function start(job: Job, running: readonly RunningJob[], { env, vitestArgs }: Qu
   if (['unit', 'simulated'].includes(job.project) && child.pid !== undefined)
     setPriority(child.pid, computeNiceness);
   const result = once(child, 'close').then(([code]) => ({
+    job,
     name,
     code: code ?? 1,
     seconds: Math.round((performance.now() - startedMs) / 1000),
@@ -101,7 +124,7 @@ function start(job: Job, running: readonly RunningJob[], { env, vitestArgs }: Qu
   return { job, worker, labSlot, child, result };
 }
 
-function report({ file }: Job, { name, code, seconds }: JobResult, progress: string): void {
+function report({ job: { file }, name, code, seconds }: JobResult, progress: string): void {
   console.log(`${progress} ${code === 0 ? 'passed' : 'FAILED'} ${file} (${seconds} s)`);
   if (code === 0) return;
   console.log(readFileSync(logOf(name), 'utf8').split('\n').slice(-failureLinesMax).join('\n'));
@@ -115,6 +138,16 @@ function terminateGroup({ pid }: ChildProcess): void {
   } catch {
     // The job has already exited.
   }
+}
+
+function slowdownOf(results: readonly JobResult[]): number {
+  const measured = results.reduce((sum, { seconds }) => sum + seconds, 0);
+  const listed = results.reduce((sum, { job }) => sum + job.seconds, 0);
+  return listed === 0 ? 1 : measured / listed;
+}
+
+export function commandLogOf(name: string): string {
+  return join(logs, `${name}.commands`);
 }
 
 function logOf(name: string): string {

@@ -1,22 +1,17 @@
-/** Installs the third-party programs that jobs need. An installer that fails prints a warning, and its tests are skipped. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
+/** Installs the tools that jobs declare before any job starts, so that no download competes with a running cluster. */
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { root } from '../support/programs.js';
+import { type InstallableTool, isInstallable, provide } from '../tools/tools.js';
 
-/** For each test world that has an installer, the test files that need it. */
-const users = {
-  kubernetes: /kube-apiserver/,
-  userland: /glibc/,
-  legacy: /migrate/,
-  s3: /s3-|remote-snapshots|total-loss|lost-cluster|former-format/,
-  browser: /\/page/,
-  prometheus: /prometheus/,
-};
+export function installTools(files: readonly string[]): void {
+  const tools = files.flatMap((file) => declaredTools(readFileSync(join(root, file), 'utf8')));
+  for (const tool of new Set(tools)) provide(tool);
+}
 
-export async function installTools(files: readonly string[]): Promise<void> {
-  for (const [world, pattern] of Object.entries(users)) {
-    if (!files.some((file) => pattern.test(file))) continue;
-    const installer = join(import.meta.dirname, '../worlds', world, 'install.js');
-    await once(spawn(process.execPath, [installer], { stdio: 'inherit' }), 'close');
-  }
+/** Finds only literal arguments. `needs` installs any other tool when the test runs. */
+export function declaredTools(source: string): InstallableTool[] {
+  return [...source.matchAll(/\bneeds\(([^)]*)\)/g)].flatMap(([, list]) =>
+    list!.split("'").filter(isInstallable),
+  );
 }

@@ -1,10 +1,16 @@
-/** Runs real Ansible against this machine. The first call installs ansible-core into .cache/ansible. */
+/** Runs real Ansible against this machine. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root, runProgram } from './programs.js';
 
 const environment = join(root, '.cache', 'ansible');
-const playbookProgram = join(environment, 'bin', 'ansible-playbook');
+export const ansiblePlaybook = join(environment, 'bin', 'ansible-playbook');
+
+export async function installAnsible(): Promise<void> {
+  const env = process.env as Record<string, string>;
+  await must('python3', ['-m', 'venv', environment], env);
+  await must(join(environment, 'bin', 'pip'), ['install', '--quiet', 'ansible-core~=2.19.0'], env);
+}
 
 /** Runs the tasks and returns how many of them changed something. Ansible's own files are written to `dir`. */
 export function runAnsible(dir: string, tasks: readonly object[]): Promise<number> {
@@ -19,16 +25,8 @@ export async function runPlaybook(
   args: readonly string[],
   env: Record<string, string> = {},
 ): Promise<number> {
-  // Jobs that run at the same time share the installation.
-  const install =
-    'test -e "$1" || { python3 -m venv "$0" && "$0/bin/pip" install --quiet ansible-core~=2.19.0; }';
-  await must(
-    'flock',
-    [`${environment}.lock`, 'sh', '-c', install, environment, playbookProgram],
-    process.env as Record<string, string>,
-  );
   const python = `ansible_python_interpreter=${join(environment, 'bin', 'python')}`;
-  const output = await must(playbookProgram, ['-i', 'localhost,', '-c', 'local', '-e', python, ...args], {
+  const output = await must(ansiblePlaybook, ['-i', 'localhost,', '-c', 'local', '-e', python, ...args], {
     ...env,
     LC_ALL: 'C.UTF-8',
     ANSIBLE_HOME: join(dir, 'ansible'),

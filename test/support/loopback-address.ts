@@ -7,30 +7,16 @@ export interface LoopbackAddress {
   remove(): void;
 }
 
-/**
- * Adds `address`, which nothing else may use. Without root, calls `skip` with the reason, or throws if CI is set, so
- * that CI never skips the test silently.
- */
-export function addLoopbackAddress(address: string, skip: (why: string) => never): LoopbackAddress {
+/** Adds `address`, which nothing else may use. */
+export function addLoopbackAddress(address: string): LoopbackAddress {
   const change = (verb: 'add' | 'del') =>
     spawnSync('ip', ['address', verb, `${address}/32`, 'dev', 'lo'], { encoding: 'utf8' });
   const add = () => {
     const { status, stderr, error } = change('add');
-    return status === 0 ? undefined : `ip address add ${address}: ${String(error ?? stderr).trim()}`;
+    if (status !== 0) throw new Error(`ip address add ${address}: ${String(error ?? stderr).trim()}`);
   };
   // A killed test run may have left the address behind.
   change('del');
-  const failure = add();
-  if (failure !== undefined) {
-    const why = `adding a loopback address needs root: ${failure}`;
-    if (process.env.CI !== undefined) throw new Error(why);
-    return skip(why);
-  }
-  return {
-    add() {
-      const again = add();
-      if (again !== undefined) throw new Error(again);
-    },
-    remove: () => void change('del'),
-  };
+  add();
+  return { add, remove: () => void change('del') };
 }

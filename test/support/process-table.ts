@@ -26,10 +26,18 @@ export function processesOf(dir: string): ProcessView[] {
           .split(dir)
           .slice(1)
           .some((after) => !/^[\w.-]/.test(after));
-      if (!isRunning(Number(name)) || !(names(command) || environment.some(names))) return [];
+      if (!(names(command) || environment.some(names)) || !isRunning(Number(name))) return [];
       const dataDir = environment.find((each) => each.startsWith('ETCD_DATA_DIR='))?.slice(14);
       return [{ pid: Number(name), command, dataDir }];
     });
+}
+
+/** Lists the running processes with this ETCD_DATA_DIR. Tests poll it, so it reads only one file per process. */
+export function pidsWithDataDir(dataDir: string): number[] {
+  return readdirSync('/proc')
+    .filter((name) => /^\d+$/.test(name) && readProc(name, 'environ').includes(`ETCD_DATA_DIR=${dataDir}\0`))
+    .map(Number)
+    .filter(isRunning);
 }
 
 /**

@@ -112,6 +112,7 @@ function environment(more: RunOptions['env'] = {}): NodeJS.ProcessEnv {
     PATH: process.env.PATH,
     HOME: process.env.HOME,
     LANG: 'C.UTF-8',
+    ETCD_AGENT_TEST_COMMAND_LOG: process.env.ETCD_AGENT_TEST_COMMAND_LOG,
     ...asInstalled,
     ...more,
   };

@@ -11,7 +11,6 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
-import { build } from 'esbuild';
 import { root } from './programs.js';
 
 const cache = join(root, '.cache', 'releases');
@@ -46,6 +45,7 @@ export async function releasedPrograms(commit: string): Promise<Release> {
 }
 
 async function bundle(commit: string, source: string): Promise<void> {
+  const { build } = await import('esbuild');
   const archive = join(source, 'source.tar');
   execFileSync('git', ['archive', '-o', archive, commit, ...names, 'packages', 'tsconfig.base.json'], {
     cwd: root,

@@ -2,8 +2,8 @@
  * A loopback cluster for one test, with real agents, coordinator and etcd. Initially only the topology file exists; the
  * test runs the setup steps that it needs.
  */
-import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { offlineCommands, silentContext } from '@etcd-agent/coordinator';
 import type { TestContext } from 'vitest';
 import {
@@ -214,17 +214,6 @@ export class TestCluster {
     await Promise.all(this.nodes.flatMap((node) => node.etcdPids()).map(killAndWait));
   }
 
-  /** Saves the on-disk state for `restoreDiskState`. No process may be running. */
-  saveDiskState(): void {
-    for (const path of this.paths) copy(path, this.savedPath(path));
-  }
-
-  /** Kills every process and restores the state that `saveDiskState` saved. */
-  async restoreDiskState(): Promise<void> {
-    await this.killEverything();
-    for (const path of this.paths) copy(this.savedPath(path), path);
-  }
-
   /** Cleans up the cluster now instead of at the end of the test file. */
   close(): Promise<void> {
     return closeWorkspace(this.dir);
@@ -233,19 +222,4 @@ export class TestCluster {
   private get context() {
     return silentContext(this.stateDir);
   }
-
-  /** Every path that a cluster writes, except for logs and agent configuration. */
-  private get paths(): string[] {
-    const ofNodes = this.nodes.flatMap((node) => [node.stateDir, node.runDir, node.dataDir, node.confDir]);
-    return [this.stateDir, ...ofNodes];
-  }
-
-  private savedPath(path: string): string {
-    return join(this.dir, 'remembered', relative(this.dir, path));
-  }
-}
-
-function copy(from: string, to: string): void {
-  rmSync(to, { recursive: true, force: true });
-  if (existsSync(from)) cpSync(from, to, { recursive: true, preserveTimestamps: true });
 }

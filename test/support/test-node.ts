@@ -4,7 +4,7 @@ import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync
 import { join } from 'node:path';
 import { agentCore } from '@etcd-agent/agent';
 import { acceptsConnections, linuxFiles } from '@etcd-agent/platform';
-import { isRunning, kill, killAndWait, processesOf } from './process-table.js';
+import { isRunning, kill, killAndWait, pidsWithDataDir } from './process-table.js';
 import { type Outcome, programs, type RunOptions, runProgram } from './programs.js';
 import { waitFor } from './wait.js';
 
@@ -24,6 +24,8 @@ export class TestNode {
   readonly logFile: string;
   /** Replaced to run the agent of an earlier release, or the launcher of a package. */
   agentProgram: string = programs.agent;
+  /** Overrides packages/protocol/src/timers.ts from the agent's next start. */
+  timers = 'alarmPollMs=5000';
   private agent: number | undefined;
   private listensOn = '';
 
@@ -100,7 +102,7 @@ export class TestNode {
         : [this.agentProgram];
       const child = spawn(command, [...first, 'run', '--config', this.configFile], {
         stdio: ['ignore', log, log],
-        env: { PATH: process.env.PATH, HOME: this.dir, ...env },
+        env: { PATH: process.env.PATH, HOME: this.dir, ETCD_AGENT_TEST_TIMERS: this.timers, ...env },
       });
       child.unref();
       this.agent = child.pid!;
@@ -162,9 +164,7 @@ export class TestNode {
 
   /** The PIDs of all etcd processes that use this node's data directory, including unrecorded ones. */
   etcdPids(): number[] {
-    return processesOf(this.dir)
-      .filter(({ dataDir }) => dataDir === this.dataDir)
-      .map(({ pid }) => pid);
+    return pidsWithDataDir(this.dataDir);
   }
 
   async killEtcd(): Promise<void> {

@@ -24,7 +24,7 @@ export async function waitFor<T>(
 }
 
 /** Sleeps for as long as the poll took, and at least `minimumMs`, because most polls start a process or two. */
-export function sleepAfterPoll(beganMs: number, minimumMs: number): Promise<void> {
+function sleepAfterPoll(beganMs: number, minimumMs: number): Promise<void> {
   return sleep(Math.max(minimumMs, Math.min(performance.now() - beganMs, backoffMsMax)));
 }
 

@@ -4,6 +4,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { coreTests, optInTests, projectOf } from '../jobs.js';
+import { readClaims } from '../schedule/claims.js';
 import { allJobs, jobsOfShard, shards } from '../schedule/plan.js';
 
 const root = resolve(import.meta.dirname, '../..');
@@ -35,19 +36,9 @@ describe('the test manifest', () => {
 });
 
 describe('docs/dev/CLAIMS.md', () => {
-  const text = readFileSync(join(root, 'docs/dev/CLAIMS.md'), 'utf8');
-  const claims = [...text.matchAll(/^\| (.+) \| `(.+)` \| (.+) \|$/gm)].map(([, claim, path, quotation]) => ({
-    claim: claim!,
-    path: path!,
-    quotation: quotation!,
-  }));
+  const claims = readClaims();
 
-  it('names a test file in every row', () => {
-    expect(claims.length).toBeGreaterThan(50);
-    expect(claims).toHaveLength(text.match(/^\| (?!claim \|).*$/gm)!.length);
-  });
-
-  it.each(claims)('quotes an existing test for $claim', ({ path, quotation }) => {
+  it.each(claims)('quotes an existing test for $text', ({ file: path, quotation }) => {
     expect(testFiles).toContain(path);
     expect(sourceWithImports(join(root, path)).includes(quotation), `"${quotation}" is in ${path}`).toBe(
       true,
@@ -59,7 +50,7 @@ describe('docs/dev/CLAIMS.md', () => {
       (file) =>
         /^test\/(integration|hosts)\/|^packaging\/build/.test(file) || projectOf(file) === 'simulated',
     );
-    expect(needRows.filter((file) => !claims.some(({ path }) => path === file))).toEqual([]);
+    expect(needRows.filter((file) => !claims.some((claim) => claim.file === file))).toEqual([]);
   });
 });
 

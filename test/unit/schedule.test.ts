@@ -1,11 +1,23 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { slots } from '../hosts/lab/paths.js';
+import { isProven, parseClaims, type TestResult } from '../schedule/claims.js';
+import { untestedCommands } from '../schedule/commands.js';
 import { parseOptions } from '../schedule/options.js';
-import { allJobs, type Job, jobsOfShard, nextJob, selectionOfCommit, shards } from '../schedule/plan.js';
+import {
+  allJobs,
+  type Job,
+  jobsOfShard,
+  nextJob,
+  requiredFirst,
+  selectionOfCommit,
+  shards,
+} from '../schedule/plan.js';
+import { declaredTools } from '../schedule/tools.js';
 import { rotations } from '../support/rotation.js';
 
-const job = (project: Job['project']): Job => ({ file: project, project, seconds: 1 });
+const job = (project: Job['project']): Job => ({ file: project, project, seconds: 100, isRequired: false });
 const secondsOf = (jobs: readonly Job[]) => jobs.reduce((sum, { seconds }) => sum + seconds, 0);
 
 describe('shards', () => {
@@ -30,19 +42,82 @@ describe('shards', () => {
 describe('the job queue', () => {
   const [host, integration, timed] = [job('hosts'), job('integration'), job('timed')];
 
-  it('starts an integration test instead of a host test while two host tests are already running', () => {
-    expect(nextJob([host, integration], [host])).toBe(host);
-    expect(nextJob([host, integration], [host, host])).toBe(integration);
+  const idle = { idleCores: 1, secondsLeft: Number.POSITIVE_INFINITY, slowdown: 1 };
+
+  it('starts an integration test instead of a host test while every lab slot is in use', () => {
+    expect(nextJob([host, integration], [host], idle)).toBe(host);
+    expect(nextJob([host, integration], Array(slots.length).fill(host), idle)).toBe(integration);
   });
 
-  it('runs at most four jobs at once', () => {
-    expect(nextJob([integration], Array(4).fill(integration))).toBeUndefined();
+  it('runs three jobs on a busy machine, and up to six while CPU time is idle', () => {
+    const starts = (running: number, idleCores: number) =>
+      nextJob([integration], Array(running).fill(integration), { ...idle, idleCores }) !== undefined;
+    expect([starts(2, 0), starts(3, 0), starts(5, 1), starts(6, 1)]).toEqual([true, false, true, false]);
   });
 
-  it('starts the timing-sensitive job only after all others have finished', () => {
-    expect(nextJob([timed, integration], [])).toBe(integration);
-    expect(nextJob([timed], [integration])).toBeUndefined();
-    expect(nextJob([timed], [])).toBe(timed);
+  it('runs a timing-sensitive job alone', () => {
+    expect(nextJob([timed, integration], [integration], idle)).toBeUndefined();
+    expect(nextJob([integration], [timed], idle)).toBeUndefined();
+    expect(nextJob([timed], [], idle)).toBe(timed);
+  });
+
+  it('starts an optional job only if it fits the time limit at the measured speed', () => {
+    expect(nextJob([integration], [], { ...idle, secondsLeft: 150 })).toBe(integration);
+    expect(nextJob([integration], [], { ...idle, secondsLeft: 150, slowdown: 2 })).toBeUndefined();
+  });
+
+  it('starts a required job even after the time limit', () => {
+    const required = { ...integration, isRequired: true };
+    expect(nextJob([integration, required], [], { ...idle, secondsLeft: -1 })).toBe(required);
+  });
+
+  it('queues every required job first, and starts the others at a different job in each rotation', () => {
+    const required = allJobs.filter(({ isRequired }) => isRequired);
+    const queues = Array.from({ length: rotations }, (_, rotation) => requiredFirst(allJobs, rotation));
+    for (const queue of queues) {
+      expect(queue.slice(0, required.length)).toEqual(required);
+      expect(new Set(queue)).toEqual(new Set(allJobs));
+    }
+    expect(new Set(queues.map((queue) => queue[required.length])).size).toBe(rotations);
+  });
+
+  it('installs the tools that a file declares', () => {
+    const source = "test.runIf(needs('root', 's3'))('chromium'); needs(\n'etcd 3.2',\n)";
+    expect(declaredTools(source)).toEqual(['s3', 'etcd 3.2']);
+  });
+});
+
+describe('the coverage check', () => {
+  const page = (kind: string) => `\n## Repair\n| ${kind} | A member rejoins. | \`a.test.ts\` | rejoins |`;
+  const passed: TestResult = { file: 'a.test.ts', title: 'a wiped member rejoins', status: 'passed' };
+
+  it('requires safety claims and main paths, and rejects a mistyped kind', () => {
+    const kinds = ['data', 'outage', 'access', 'main', 'variant', 'other'];
+    expect(kinds.filter((kind) => parseClaims(page(kind))[0]!.isRequired)).toEqual(kinds.slice(0, 4));
+    expect(() => parseClaims(page('dta'))).toThrow('invalid row');
+  });
+
+  it('accepts a claim only if every test that it quotes passed in its own file', () => {
+    const claim = parseClaims(page('data'))[0]!;
+    expect(isProven(claim, [passed])).toBe(true);
+    expect(isProven(claim, [{ ...passed, file: 'b.test.ts' }])).toBe(false);
+    expect(isProven(claim, [{ ...passed, title: 'another test' }])).toBe(false);
+    expect(isProven(claim, [passed, { ...passed, status: 'skipped' }])).toBe(false);
+  });
+
+  it('does not count a dry run, a help request or a subcommand as a test of a command', () => {
+    const runs = [
+      '--state defrag -o json restore undo --yes',
+      'defrag --dry-run',
+      'compact -h',
+      'token etcd0',
+    ];
+    const names = ['restore', 'restore undo', 'defrag', 'compact', 'token'];
+    const untested = untestedCommands(
+      names,
+      runs.map((line) => line.split(' ')),
+    );
+    expect(untested).toEqual(['restore', 'defrag', 'compact']);
   });
 });
 
@@ -62,10 +137,17 @@ describe('the options of npm run test:all', () => {
     });
   });
 
-  it.each(['--shard 0', '--shard 9', '--shard 1/4', '--shard', '--rotation 12', '--shard 1 heal-data'])(
-    '%s is rejected',
-    (line) => {
-      expect(() => parse(line)).toThrow(/^--(shard|rotation) /);
-    },
-  );
+  it.each([
+    '--shard 0',
+    '--shard 9',
+    '--shard 1/4',
+    '--shard',
+    '--rotation 12',
+    '--shard 1 heal-data',
+    '--within 55m',
+    '--within 5 --shard 1',
+    '--within 5 heal-data',
+  ])('%s is rejected', (line) => {
+    expect(() => parse(line)).toThrow(/^--(shard|rotation|within) /);
+  });
 });

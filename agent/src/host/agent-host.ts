@@ -7,6 +7,7 @@ import type {
   Accounts,
   Clock,
   Files,
+  HostFacts,
   Logger,
   Owner,
   Pressure,
@@ -55,6 +56,7 @@ export interface Machine {
   cpuWaitMs(pid: number): Promise<number | undefined>;
   /** The same for the agent's main thread, or 0 if it is unknown. */
   ownCpuWaitMs(): number;
+  facts(): Promise<Pick<HostFacts, 'hostname' | 'os' | 'cpus' | 'memoryBytes' | 'bootId'>>;
 }
 
 export type SpecAgent = MemberSpec['agents'][number];

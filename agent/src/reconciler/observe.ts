@@ -3,7 +3,6 @@
  * contains the reason for the failure instead.
  */
 import { EtcdError } from '@etcd-agent/etcd';
-import { hostFacts } from '@etcd-agent/platform';
 import type { EtcdView, FilesView, MemberSpec, NodeObservation, Waiting } from '@etcd-agent/protocol';
 import { clientCredentials } from '../certificates/client-certificate.js';
 import { certificateViews } from '../certificates/node-keys.js';
@@ -80,7 +79,7 @@ export async function observeNode(
       ? viewEtcd(host, local)
       : ({ kind: 'notAsked', why: 'the request did not ask for the etcd status' } as const),
     spec !== undefined && runs ? pendingRestart(host, spec) : undefined,
-    hostFacts(),
+    host.machine.facts(),
   ]);
   return {
     node: self.node,

@@ -107,6 +107,12 @@ it.each([
   expect(evidences).toEqual([{ by: 'ann', quorum: reason }]);
 });
 
+it('sends no removal if another voter fails while the lock is being acquired', async () => {
+  const { run, seen } = world({ observations: [withMember, cluster([0, 1, 2], [0, 1])] });
+  expect(await run()).toMatchObject({ removed: false, guards: [{ guard: 'quorum', ok: false }] });
+  expect(seen().sent).toBe(0);
+});
+
 it('retries while etcd reports an unhealthy cluster', async () => {
   const { run, seen } = world({ answers: [unsettled, unsettled] });
   expect(await run()).toMatchObject({ removed: true });

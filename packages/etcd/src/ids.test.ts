@@ -21,8 +21,12 @@ describe('etcd IDs', () => {
   it('a uint64 and its hex text give the same ID', () => {
     fc.assert(
       fc.property(fc.bigInt({ min: 0n, max: 0xffff_ffff_ffff_ffffn }), (value) => {
-        expect(memberIdFromUint64(value)).toBe(memberId(value.toString(16)));
-        expect(memberIdFromUint64(value.toString())).toBe(memberId(value.toString(16)));
+        const bytes = Buffer.alloc(8);
+        bytes.writeBigUInt64BE(value);
+        const expected = bytes.toString('hex');
+        expect(memberId(value.toString(16))).toBe(expected);
+        expect(memberIdFromUint64(value)).toBe(expected);
+        expect(memberIdFromUint64(value.toString())).toBe(expected);
       }),
     );
   });

@@ -172,6 +172,7 @@ export { type SlowRead, slowReads } from './logs/slow-reads.js';
 export { Malformed } from './protobuf.js';
 export { hasQuorum, quorum, tolerates } from './quorum.js';
 export { type QuorumProbe, type QuorumState, type QuorumTrack, trackQuorum } from './quorum-state.js';
+export { boltFile } from './testing/bolt-writer.js';
 export { elfArchitecture, elfHeadBytes } from './versions/elf.js';
 export {
   alarmSkipsPermissions,

@@ -28,8 +28,10 @@ describe('quorum', () => {
   it('quorum survives the tolerated number of failures, but not one more', () => {
     fc.assert(
       fc.property(voters, (n) => {
-        expect(hasQuorum(n, n - tolerates(n))).toBe(true);
-        expect(hasQuorum(n, n - tolerates(n) - 1)).toBe(false);
+        const largestMinority = Math.ceil(n / 2) - 1;
+        expect(tolerates(n)).toBe(largestMinority);
+        expect(hasQuorum(n, n - largestMinority)).toBe(true);
+        expect(hasQuorum(n, n - largestMinority - 1)).toBe(false);
       }),
     );
   });

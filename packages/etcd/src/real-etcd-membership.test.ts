@@ -13,7 +13,7 @@ import {
   startTimeoutMs,
   waitForHealthyMember,
 } from './real-etcd/cluster.js';
-import { freePorts, presentVersions } from './real-etcd/processes.js';
+import { freePorts, rotatingVersions } from './real-etcd/processes.js';
 import { featuresOf, parseEtcdVersion } from './versions/versions.js';
 
 const root = mkdtempSync(join(tmpdir(), 'real-etcd-membership-'));
@@ -25,7 +25,7 @@ afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 // The tests for each version run in sequence on one cluster, in the order of a repair. Tests that need etcd's
 // five-second health interval to pass come late, so the others use the waiting time.
-describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', '3.7.5'))(
+describe.each(rotatingVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', '3.7.5'))(
   'a cluster of real etcd %s',
   (text) => {
     const { learners } = featuresOf(parseEtcdVersion(text)!);
@@ -142,17 +142,16 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       await expect.poll(move, { timeout: 60_000 }).toBe(true);
     });
 
-    it.runIf(!learners)(
-      'rejects a learner if the version does not support learners, instead of adding a voter',
-      async () => {
+    if (!learners) {
+      it('rejects a learner if the version does not support learners, instead of adding a voter', async () => {
         await expectKind(
           admin(0).memberAdd([unusedPeerUrl], 'learner'),
           'other',
           /does not support learners/,
         );
         expect(await admin(0).memberList({ linearizable: true })).toHaveLength(3);
-      },
-    );
+      });
+    }
 
     it('adds a member, which starts and becomes a voter, and then removes it', async () => {
       const [peer, client] = await freePorts(2);

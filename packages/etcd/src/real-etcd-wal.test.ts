@@ -7,7 +7,7 @@ import { isWalSegment } from './disk/wal.js';
 import { isBehind, type WalTail, WalTailReader } from './disk/wal-tail.js';
 import { makeCertificates, type TestCertificates } from './real-etcd/certificates.js';
 import { newMembers, RealMember, waitForHealthyMember } from './real-etcd/cluster.js';
-import { freePorts, presentVersions } from './real-etcd/processes.js';
+import { freePorts, rotatingVersions } from './real-etcd/processes.js';
 
 const root = mkdtempSync(join(tmpdir(), 'real-etcd-wal-'));
 let certificates: TestCertificates;
@@ -16,7 +16,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', '3.7.5'))(
+describe.each(rotatingVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', '3.7.5'))(
   'the WAL of real etcd %s',
   (text) => {
     let member: RealMember;

@@ -193,22 +193,24 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
     });
 
     // Runs on only two versions because it has to wait five seconds.
-    it.runIf(text === '3.4.23' || text === '3.5.30')('list a newly added learner as unstarted', async () => {
-      const raw = await rawClient(members[0]!);
-      const url = 'https://127.0.0.1:1';
-      try {
-        // etcd rejects membership changes for the first five seconds after startup.
-        await expect.poll(() => addLearner(raw, url), { timeout: 20_000, interval: 500 }).toBe('added');
-        const learner = (await admins[1]!.memberList({ linearizable: true })).find(
-          ({ role }) => role === 'learner',
-        );
-        expect(learner).toMatchObject({ name: '', peerURLs: [url], clientURLs: [], started: false });
-        await raw.cluster.memberRemove({ ID: BigInt(`0x${learner!.id}`).toString() });
-      } finally {
-        raw.close();
-      }
-      expect(await admins[2]!.memberList({ linearizable: true })).toHaveLength(3);
-    });
+    if (text === '3.4.23' || text === '3.5.30') {
+      it('list a newly added learner as unstarted', async () => {
+        const raw = await rawClient(members[0]!);
+        const url = 'https://127.0.0.1:1';
+        try {
+          // etcd rejects membership changes for the first five seconds after startup.
+          await expect.poll(() => addLearner(raw, url), { timeout: 20_000, interval: 500 }).toBe('added');
+          const learner = (await admins[1]!.memberList({ linearizable: true })).find(
+            ({ role }) => role === 'learner',
+          );
+          expect(learner).toMatchObject({ name: '', peerURLs: [url], clientURLs: [], started: false });
+          await raw.cluster.memberRemove({ ID: BigInt(`0x${learner!.id}`).toString() });
+        } finally {
+          raw.close();
+        }
+        expect(await admins[2]!.memberList({ linearizable: true })).toHaveLength(3);
+      });
+    }
 
     it('count as healthy even if etcd authentication denies the client access', async () => {
       const raw = await rawClient(members[0]!);

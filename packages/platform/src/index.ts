@@ -16,7 +16,7 @@ export { type Accounts, linuxAccounts } from './host/accounts.js';
 export { type Clock, observeUntil, systemClock } from './host/clock.js';
 export { connectionsTo, establishedSockets, socketsOf, type TcpSocket } from './host/connections.js';
 export { firstForbiddenDirectory } from './host/forbidden-directory.js';
-export { hostFacts, localAddresses, memoryFacts } from './host/host-facts.js';
+export { type HostFacts, hostFacts, localAddresses, memoryFacts } from './host/host-facts.js';
 export { diskOperations, hostLoad, volumeSpace } from './host/host-usage.js';
 export { cpuWaitMs, ownCpuWaitMs, type Pressure, pressure } from './host/pressure.js';
 export { type Resolution, resolveName } from './host/resolve-name.js';

@@ -239,3 +239,4 @@ export {
 } from './text/event-messages.js';
 export { fileContextPattern } from './text/file-context.js';
 export { sizeText, timeText } from './text/quantities.js';
+export { timers } from './timers.js';

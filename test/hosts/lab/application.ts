@@ -1,17 +1,17 @@
 /**
  * An application that continuously writes through every member and records the acknowledged writes. None may ever be
- * missing, and the first one through a member after a fault gives that member's downtime. It also queries members from
- * the operator's network namespace.
+ * missing. It also queries members from the operator's network namespace.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { cleanEnvironment, until } from './commands.js';
+import { cleanEnvironment, until, waitMsMax } from './commands.js';
 import type { Host } from './host.js';
 import type { Lab } from './lab.js';
 import { labNamespace, subnet } from './paths.js';
 
 const program = fileURLToPath(new URL('etcd-client.mjs', import.meta.url));
-/** The default key prefix. */
+/** The interval between writes through one member. A light load is enough to detect lost writes. */
+const pauseMs = 500;
 export const writtenKeyPrefix = 'written/';
 
 /**
@@ -43,21 +43,14 @@ interface PendingQuery {
 export class Application {
   /** The time (Date.now()) at which each key's acknowledgement was read. */
   private readonly acknowledged = new Map<string, number>();
-  /** The times (performance.now()) of acknowledged writes, by member address. */
-  private readonly ackTimes = new Map<string, number[]>();
+  /** The addresses of the members that have acknowledged a write since the last `waitForWrite`. */
+  private readonly writable = new Set<string>();
   private readonly pendingQueries = new Map<string, PendingQuery>();
   private queryCount = 0;
   private readonly writer: ChildProcess;
 
-  /** `pauseMs` is the interval between writes through one member. `prefix` must be unique to this application. */
-  constructor(
-    lab: Lab,
-    {
-      pauseMs = 150,
-      prefix = writtenKeyPrefix,
-    }: { readonly pauseMs?: number; readonly prefix?: string } = {},
-  ) {
-    const words = [program, lab.stateDir, subnet.application, prefix, String(pauseMs)];
+  constructor(lab: Lab) {
+    const words = [program, lab.stateDir, subnet.application, writtenKeyPrefix, String(pauseMs)];
     const addresses = lab.hosts.map(({ address }) => address);
     this.writer = spawn('ip', ['netns', 'exec', labNamespace, process.execPath, ...words, ...addresses], {
       env: cleanEnvironment,
@@ -79,24 +72,12 @@ export class Application {
     return this.acknowledged.size;
   }
 
-  /**
-   * Waits for the first write through the host's member that is acknowledged after `sinceMs`. Returns the delay in
-   * milliseconds.
-   */
-  async waitForWrite({ name, address }: Host, sinceMs: number, limitMs: number): Promise<number> {
-    return until(`a write through ${name} is acknowledged`, limitMs, async () => {
-      const first = this.ackTimes.get(address)?.find((momentMs) => momentMs > sinceMs);
-      return first === undefined
-        ? { notYet: `${this.acknowledged.size} writes through all members` }
-        : { value: Math.round(first - sinceMs) };
-    });
-  }
-
-  /** The longest time in which no write through any member was acknowledged, since `sinceMs`. */
-  longestGapMs(sinceMs: number): number {
-    const all = [...this.ackTimes.values()].flat().filter((momentMs) => momentMs >= sinceMs);
-    const ackTimes = [sinceMs, ...all.sort((a, b) => a - b), performance.now()];
-    return Math.round(Math.max(...ackTimes.slice(1).map((momentMs, at) => momentMs - ackTimes[at]!)));
+  /** Waits until another write through the host's member is acknowledged. */
+  async waitForWrite({ name, address }: Host): Promise<void> {
+    this.writable.delete(address);
+    await until(`a write through ${name} is acknowledged`, waitMsMax, async () =>
+      this.writable.has(address) ? { value: true } : { notYet: `${this.count} writes through all members` },
+    );
   }
 
   /** Acknowledged writes that the host's member does not have. */
@@ -104,10 +85,6 @@ export class Application {
     const expectedKeys = [...this.acknowledged.keys()];
     const storedKeys = new Set(await this.answer('keys', host));
     return expectedKeys.filter((key) => !storedKeys.has(key));
-  }
-
-  acknowledgedAt(key: string): number {
-    return this.acknowledged.get(key)!;
   }
 
   acknowledgedBefore(epochMs: number): string[] {
@@ -149,9 +126,7 @@ export class Application {
     const rest = line.slice(`${kind} ${first} `.length);
     if (kind === 'w') {
       this.acknowledged.set(rest, Date.now());
-      const ackTimes = this.ackTimes.get(first);
-      if (ackTimes === undefined) this.ackTimes.set(first, [performance.now()]);
-      else ackTimes.push(performance.now());
+      this.writable.add(first);
       return;
     }
     const question = this.pendingQueries.get(first);

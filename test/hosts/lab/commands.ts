@@ -3,7 +3,7 @@
  * program's output.
  */
 import { execFile } from 'node:child_process';
-import { sleepAfterPoll } from '../../support/wait.js';
+import { sleep } from '../../support/wait.js';
 
 export interface Output {
   /** The exit code, or `null` (not 128 + signal number) if the program was killed. */
@@ -21,6 +21,7 @@ export interface CommandOptions {
 
 /** Keeps the developer's environment out of the hosts. */
 export const cleanEnvironment = {
+  ETCD_AGENT_TEST_COMMAND_LOG: process.env.ETCD_AGENT_TEST_COMMAND_LOG ?? '',
   PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
   LANG: 'C.UTF-8',
   HOME: '/root',
@@ -68,7 +69,10 @@ export function describe(words: readonly string[], { code, stdout, stderr }: Out
   return `${words.join(' ')}: ${code === null ? 'killed at its deadline' : `exit status ${code}`}\n${tail}`;
 }
 
+/** Ends a wait that is stuck. A boot or a repair takes a few seconds on an idle machine. */
+export const waitMsMax = 180_000;
 const pollMs = 250;
+const pollMsMax = 3_000;
 
 /** Polls `probe` until it returns a value. Rejects at the deadline with its last `notYet`. */
 export async function until<T>(
@@ -84,6 +88,15 @@ export async function until<T>(
     if (performance.now() > deadline) {
       throw new Error(`${what}: timed out after ${timeoutMs} ms; last result: ${outcome.notYet}`);
     }
-    await sleepAfterPoll(beganMs, pollMs);
+    // Most probes start processes, which take CPU time from the hosts.
+    await sleep(Math.min(pollMs + 3 * (performance.now() - beganMs), pollMsMax));
   }
+}
+
+/** Polls `read` until its result matches the pattern, and returns that result. */
+export function untilMatches(pattern: RegExp, read: () => string | Promise<string>): Promise<string> {
+  return until(`output that matches ${pattern}`, waitMsMax, async () => {
+    const text = await read();
+    return pattern.test(text) ? { value: text } : { notYet: text };
+  });
 }

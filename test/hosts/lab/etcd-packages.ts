@@ -1,4 +1,5 @@
 /** Serves Debian's etcd packages to offline hosts from a local repository. This machine's apt downloads them once. */
+
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
@@ -13,6 +14,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { etcdBinaries } from '../../support/etcd-binaries.js';
 import type { Host } from './host.js';
 import { cache } from './paths.js';
 
@@ -54,6 +56,11 @@ export function useLocalRepository(host: Host, folder: string): void {
   });
   writeFileSync(join(host.path(repository), 'Packages'), entries.join('\n'));
   host.write('/etc/apt/sources.list', `deb [trusted=yes] file:${repository} ./\n`);
+}
+
+/** A restore needs etcdctl, which Debian ships in etcd-client and not in etcd-server. */
+export function installEtcdctl(host: Host): void {
+  copyFileSync(etcdBinaries('3.4.23').etcdctl, host.path('/usr/bin/etcdctl'));
 }
 
 /** Removes etcd and its user, as if they had never been installed. Call this before the host boots. */

@@ -25,7 +25,7 @@ export async function installEtcd(
   lab: Lab,
   ...names: string[]
 ): Promise<Output & { readonly rows: readonly Row[] }> {
-  const output = await lab.coordinator(['etcd', 'install', '-o', 'json', ...names], { timeoutMs: 120_000 });
+  const output = await lab.coordinator(['etcd', 'install', '-o', 'json', ...names]);
   const { nodes } = JSON.parse(output.stdout || '{"nodes":[]}') as { nodes: Row[] };
   return { ...output, rows: nodes };
 }

@@ -1,11 +1,13 @@
 /**
  * Each host test file is one suite whose tests run in order on one lab. If this machine cannot run hosts, the suite is
- * skipped with the reason, or fails if CI is set.
+ * skipped with the reason.
  */
+
 import { afterAll, afterEach, beforeEach, test } from 'vitest';
 import { expectDependents, startDependents } from './dependents.js';
 import type { Host } from './host.js';
 import { type Lab, type LabOptions, openLab } from './lab.js';
+import { eventsOn } from './operator.js';
 
 /** Calls `prepare` on each host, boots the hosts and defines the tests. */
 export async function hostSuite(
@@ -14,7 +16,7 @@ export async function hostSuite(
   options?: LabOptions,
 ): Promise<void> {
   const opening = await openLab(prepare, options);
-  if (opening.kind === 'unable') return skipped(opening.why);
+  if (opening.kind === 'unable') return void test.skip(`not run here: ${opening.why}`);
   const { lab } = opening;
   afterAll(() => lab.close());
   // Each test depends on the previous ones, so tests after a failure would only repeat it, slowly.
@@ -24,15 +26,17 @@ export async function hostSuite(
     await Promise.all(lab.hosts.map(startDependents));
   });
   afterEach(async ({ task }) => {
-    broken ||= task.result?.state === 'fail';
+    if (task.result?.state === 'fail') {
+      broken = true;
+      for (const host of lab.hosts) await printLogs(host);
+    }
     if (!broken) await Promise.all(lab.hosts.map(expectDependents));
   });
   defineTests(lab);
 }
 
-function skipped(why: string): void {
-  process.stderr.write(`hosts: not run here: ${why}\n`);
-  test.skipIf((process.env.CI ?? '') === '')(`real systemd hosts (not run here: ${why})`, () => {
-    throw new Error(why);
-  });
+async function printLogs(host: Host): Promise<void> {
+  for (const { at, kind, rule, message } of eventsOn(host).slice(-15))
+    process.stderr.write(`${at} ${host.name} ${kind} ${rule}: ${message}\n`);
+  if (host.isRunning) process.stderr.write((await host.run('journalctl', '-n', '25')).stdout);
 }

@@ -4,7 +4,7 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { closeSync, mkdirSync, openSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { cgroupOf, whileFrozen } from './cgroups.js';
 import { type CommandOptions, cleanEnvironment, describe, type Output, run, until } from './commands.js';
@@ -23,8 +23,11 @@ import type { Release } from './root-file-system.js';
 
 /** A boot takes a second on an idle machine. */
 const bootMsMax = 180_000;
-/** systemd's default stop timeout is 90 s. */
-const shutDownMsMax = 120_000;
+/** A rolling reboot reaches the last host only after the others are back. */
+const shutDownMsMax = 480_000;
+
+/** These units cost CPU time at every boot, and do not affect etcd or the agent. */
+const maskedUnits = ['console-getty', 'e2scrub_reap', 'ldconfig', 'systemd-journal-catalog-update'];
 
 /** The software that a host has at first boot, in addition to the distribution. */
 export interface HostSoftware {
@@ -44,6 +47,9 @@ export const fromCheckout: HostSoftware = { layers: [], checkout: 'program' };
 
 /** Runs the packaged agent, as users do. */
 export const fromPackage: HostSoftware = { layers: ['agent'], checkout: 'no' };
+
+/** Has only the distribution. */
+export const bare: HostSoftware = { layers: [], checkout: 'no' };
 
 interface Running {
   readonly nspawn: ChildProcess;
@@ -98,6 +104,15 @@ export class Host {
     this.write('/etc/machine-id', `${randomBytes(16).toString('hex')}\n`);
     this.write('/etc/hostname', `${this.name}\n`);
     this.write('/etc/hosts', `127.0.0.1 localhost\n${this.address} ${this.name}\n`);
+    for (const unit of maskedUnits)
+      symlinkSync('/dev/null', this.path(`/etc/systemd/system/${unit}.service`));
+    // The hosts are offline, and reading the package lists would take apt several seconds.
+    rmSync(this.path('/var/lib/apt/lists'), { recursive: true });
+    // The default key exchange takes most of the CPU time of a connection.
+    this.write(
+      '/etc/ssh/sshd_config.d/lab.conf',
+      'KexAlgorithms curve25519-sha256\nCiphers aes128-gcm@openssh.com\nMaxStartups 100\n',
+    );
     if (this.software.checkout === 'program')
       symlinkSync(`${checkoutInHost}/agent/bin/etcd-agent.js`, this.path('/usr/bin/etcd-agent'));
     this.prepare(this);
@@ -220,6 +235,11 @@ export class Host {
     const output = await this.run(program, ...args);
     if (output.code !== 0) throw new Error(`on ${this.name}: ${describe([program, ...args], output)}`);
     return output.stdout.trimEnd();
+  }
+
+  /** Runs a shell script on the host that must succeed. */
+  sh(script: string): Promise<string> {
+    return this.must('sh', '-ec', script);
   }
 
   /** Returns the last lines of the host's console log. */

@@ -34,6 +34,8 @@ const tools = {
   ssh: 'openssh-client',
   nft: 'nftables',
 };
+/** Allows for a rolling change on a busy machine. */
+export const commandMsMax = 480_000;
 const installMsMax = 180_000;
 /** Shorter waits are not reported, because they are normal when two labs start at once. */
 const reportAfterMs = 5_000;
@@ -131,10 +133,11 @@ export class Lab {
   private async lowerDirs({ layers, release = this.release }: HostSoftware): Promise<string> {
     // One lock per release, so that two labs can build different releases in parallel.
     const root = await withBuildLock(release, () => rootFileSystem(release));
+    if (layers.length === 0) return root;
     return withBuildLock('layers', () =>
       layered(root, layers).catch((cause: Error) => {
-        if (!layers.includes('agent')) throw cause;
-        throw new LabFault(`cannot install the etcd-agent package for the hosts: ${cause.message}`, {
+        if (!layers.includes('agent') && !layers.includes('coordinator')) throw cause;
+        throw new LabFault(`cannot install the packages for the hosts: ${cause.message}`, {
           cause,
         });
       }),
@@ -146,11 +149,24 @@ export class Lab {
     const program = join(checkout, 'coordinator', 'bin', 'coordinator.js');
     const words = ['--state', this.stateDir, ...args];
     const output = await run('ip', ['netns', 'exec', labNamespace, process.execPath, program, ...words], {
-      timeoutMs: 120_000,
+      timeoutMs: commandMsMax,
       ...options,
     });
     if (args[0] === 'bootstrap' && output.code === 0) await Promise.all(this.hosts.map(startDependents));
     return output;
+  }
+
+  /** Runs the `coordinator`, which must exit with `code`. */
+  async expect(code: number, ...args: string[]): Promise<Output> {
+    const output = await this.coordinator(args);
+    if (output.code === code) return output;
+    throw new Error(
+      `coordinator ${args.join(' ')} exited with ${output.code}, not ${code}\n${output.stderr}${output.stdout}`,
+    );
+  }
+
+  onAll<T>(act: (host: Host) => Promise<T>): Promise<T[]> {
+    return Promise.all(this.hosts.map(act));
   }
 
   /** Powers all hosts off and removes everything except the root file system. */

@@ -10,29 +10,30 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
 import { must } from './commands.js';
-import { agentPackage } from './packages.js';
+import { agentPackage, coordinatorPackage } from './packages.js';
 import { cache, runDir } from './paths.js';
 
 /**
- * `agent`: the etcd-agent package, as `apt install` leaves it. `dnf`: Debian's rpm, dnf and createrepo-c, with no RPM
- * installed. `patroni`: Patroni and a PostgreSQL that has never started.
+ * `agent` and `coordinator`: the package, as `apt install` leaves it. `dnf`: Debian's rpm, dnf and createrepo-c, with no
+ * RPM installed. `patroni`: Patroni and a PostgreSQL that has never started.
  */
-export type LayerName = 'agent' | 'dnf' | 'patroni';
+export type LayerName = 'agent' | 'coordinator' | 'dnf' | 'patroni';
 
 interface Layer {
   readonly name: LayerName;
-  /** A cache key derived from the contents. */
+  /** A cache key that changes with the contents. */
   readonly key: string;
   /** Modifies the root file system at `root`, which can be used with `chroot`. */
   make(root: string): Promise<void>;
 }
 
 /** An installation takes 30 s, or longer if the mirror is busy. */
-const installMsMax = 300_000;
+const installMsMax = 600_000;
 
 /** Returns the layers for overlayfs's `lowerdir`, uppermost first. */
 export async function layered(root: string, names: readonly LayerName[]): Promise<string> {
@@ -45,19 +46,8 @@ export async function layered(root: string, names: readonly LayerName[]): Promis
 }
 
 const layers: Readonly<Record<LayerName, () => Promise<Layer>>> = {
-  agent: async () => {
-    const { deb } = await agentPackage();
-    return {
-      name: 'agent',
-      key: createHash('sha256').update(readFileSync(deb)).digest('hex'),
-      async make(root) {
-        const inHost = join('/var/tmp', basename(deb));
-        copyFileSync(deb, join(root, inHost));
-        await must('chroot', [root, 'dpkg', '-i', inHost], { timeoutMs: installMsMax });
-        rmSync(join(root, inHost));
-      },
-    };
-  },
+  agent: async () => ofDeb('agent', (await agentPackage()).deb),
+  coordinator: async () => ofDeb('coordinator', await coordinatorPackage()),
   dnf: async () => ofPackages('dnf', ['rpm', 'dnf', 'createrepo-c']),
   patroni: async () =>
     ofPackages('patroni', ['patroni', 'python3-etcd', 'postgresql'], (root) => {
@@ -67,6 +57,20 @@ const layers: Readonly<Record<LayerName, () => Promise<Layer>>> = {
       writeFileSync(join(settings, 'createcluster.conf'), 'create_main_cluster = false\n');
     }),
 };
+
+function ofDeb(name: LayerName, deb: string): Layer {
+  return {
+    name,
+    // An unchanged package is not written again.
+    key: String(statSync(deb).mtimeMs),
+    async make(root) {
+      const inHost = join('/var/tmp', basename(deb));
+      copyFileSync(deb, join(root, inHost));
+      await must('chroot', [root, 'dpkg', '--force-unsafe-io', '-i', inHost], { timeoutMs: installMsMax });
+      rmSync(join(root, inHost));
+    },
+  };
+}
 
 function ofPackages(
   name: LayerName,
@@ -80,7 +84,11 @@ function ofPackages(
       before(root);
       // This machine's apt downloads from the root file system's sources, and the root file system's dpkg installs.
       const apt = [`-oDir=${root}`, `-oDPkg::Chroot-Directory=${root}`, '-oAPT::Sandbox::User=root'];
-      const options = ['-oDPkg::Options::=--force-confold', '--no-install-recommends'];
+      const options = [
+        '-oDPkg::Options::=--force-confold',
+        '-oDPkg::Options::=--force-unsafe-io',
+        '--no-install-recommends',
+      ];
       const timeoutMs = installMsMax;
       await must('apt-get', [...apt, 'update', '-q'], { timeoutMs });
       await must('apt-get', [...apt, 'install', '-y', '-q', ...options, ...packages], { timeoutMs });

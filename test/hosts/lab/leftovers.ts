@@ -33,7 +33,7 @@ export async function removeLeftovers(of: Slot): Promise<void> {
 
 /** vitest calls this before the first file, because a run may not open a lab in every slot. */
 export async function setup(): Promise<void> {
-  // A job that was assigned a slot leaves the other one to its concurrent job.
+  // A job that was assigned a slot leaves the other slots to concurrent jobs.
   const own = process.env[slotVariable] === undefined ? slots : [ownSlot];
   for (const slot of own.filter(({ runDir }) => existsSync(runDir))) {
     try {

@@ -1,12 +1,15 @@
 /** Operator actions and queries that use the real `coordinator` against the lab's hosts. */
-import { copyFileSync, existsSync, writeFileSync } from 'node:fs';
+
+import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
-import { must, until } from './commands.js';
+import { must, until, untilMatches, waitMsMax } from './commands.js';
 import type { Host } from './host.js';
 import type { Lab } from './lab.js';
 import { checkout, labNamespace, runDir } from './paths.js';
+import { repairFile } from './repair.js';
+import { waitForState } from './services.js';
 
 export interface Finding {
   readonly node: string;
@@ -15,6 +18,8 @@ export interface Finding {
   readonly message: string;
   readonly next?: string;
 }
+
+export const slowThreshold = '60s';
 
 /** Values by setting name, as written in the topology. */
 type Settings = Readonly<Record<string, string>>;
@@ -28,6 +33,31 @@ export async function initialise(lab: Lab, healing: Settings = {}): Promise<void
     lab,
     withSettings(await template(lab), { key: '{ algo: ecdsa, size: 256 }', ...healing }),
   );
+}
+
+/** Runs `init` with a topology that has these nodes and settings, and ECDSA keys. */
+export function initialiseWith(lab: Lab, hosts: readonly Host[], settings: object): Promise<void> {
+  const nodes = hosts.map(({ name, address }) => ({ name, address }));
+  const pki = { key: { algo: 'ecdsa', size: 256 } };
+  return initialiseFrom(
+    lab,
+    JSON.stringify({ name: 'etcd-cluster', nodes, pki, healing: { slowThreshold }, ...settings }),
+  );
+}
+
+/** Starts and enrolls the agents. Returns the used tokens. */
+export async function startAgents(lab: Lab, hosts = lab.hosts): Promise<string[]> {
+  await Promise.all(hosts.map((host) => host.must('systemctl', 'enable', '--now', 'etcd-agent')));
+  const tokens: string[] = [];
+  for (const host of hosts) tokens.push(await enrol(lab, host));
+  return tokens;
+}
+
+/** Bootstraps a cluster on all hosts. See `initialise` for the topology. */
+export async function createCluster(lab: Lab, settings: Settings = {}): Promise<void> {
+  await initialise(lab, settings);
+  await startAgents(lab);
+  await lab.expect(0, 'bootstrap', '--yes');
 }
 
 /** The runbook's three cfssl files, unmodified. */
@@ -54,6 +84,8 @@ async function template(lab: Lab): Promise<string> {
   const { stdout } = await lab.coordinator(['template']);
   let last = '';
   let topology = stdout.replaceAll('# dns:', 'dns:');
+  // On a busy machine, a slow member would make `status` degraded.
+  topology = topology.replace(/# slowThreshold: \w+/, `slowThreshold: ${slowThreshold}`);
   // Without a restore tool, the archive never gets a snapshot, which makes `status` degraded after ten minutes.
   if (!lab.hosts.every((host) => existsSync(host.path('/usr/bin/etcdctl'))))
     topology = topology.replace('continuous: true', 'continuous: false');
@@ -116,9 +148,11 @@ export async function check(lab: Lab): Promise<{ code: number | null; findings: 
 /** Returns a function that runs etcdctl with the settings of `coordinator env`, and returns its output. */
 export async function openEtcdctl(
   lab: Lab,
+  onlyHost?: Host,
 ): Promise<(args: readonly string[], input?: string) => Promise<string>> {
   const { stdout } = await lab.coordinator(['env', '-o', 'json']);
   const { variables } = JSON.parse(stdout) as { variables: Record<string, string> };
+  if (onlyHost !== undefined) variables.ETCDCTL_ENDPOINTS = `https://${onlyHost.address}:2379`;
   const env = Object.entries(variables).map(([name, value]) => `${name}=${value}`);
   const program = [join(checkout, '.cache', 'etcd', '3.4.23', 'etcdctl'), '--command-timeout=30s'];
   return (args, input = '') =>
@@ -150,8 +184,23 @@ async function health(lab: Lab): Promise<Record<string, string>> {
   return Object.fromEntries(members.map(({ name, health }) => [name, health]));
 }
 
+/** Waits until etcd serves and no repair is in progress on any host, which is much cheaper to poll than the CLI. */
+async function waitForMembers(lab: Lab): Promise<void> {
+  for (const host of lab.hosts) {
+    await waitForState(host, 'etcd', 'active');
+    await expect.poll(() => existsSync(host.path(repairFile)), { timeout: waitMsMax }).toBe(false);
+  }
+}
+
+export function waitForExplanation(lab: Lab, host: Host, pattern: RegExp): Promise<string> {
+  return untilMatches(pattern, async () =>
+    (await lab.coordinator(['explain', host.name])).stdout.replace(/\s+/g, ' '),
+  );
+}
+
 export async function healthy(lab: Lab): Promise<void> {
-  await until('every member is healthy', 60_000, async () => {
+  await waitForMembers(lab);
+  await until('every member is healthy', waitMsMax, async () => {
     const seen = await health(lab);
     const all = lab.hosts.every(({ name }) => seen[name] === 'healthy');
     return all ? { value: seen } : { notYet: JSON.stringify(seen) };
@@ -173,8 +222,10 @@ export async function probeAgent(lab: Lab, name: string) {
  * by node name.
  */
 export async function waitForHealthyCluster(lab: Lab): Promise<Record<string, string>> {
-  return until('coordinator status reports no problem', 60_000, async () => {
-    const { code, members } = await status(lab);
+  await waitForMembers(lab);
+  return until('coordinator status reports no problem', waitMsMax, async () => {
+    const report = await status(lab);
+    const { code, members } = report;
     const names = members.map(({ name }) => name).sort();
     const all =
       code === 0 &&
@@ -184,7 +235,7 @@ export async function waitForHealthyCluster(lab: Lab): Promise<Record<string, st
       ) &&
       members.every(({ role }) => role !== 'learner');
     const ids = Object.fromEntries(members.map(({ name, id }) => [name, id]));
-    return all ? { value: ids } : { notYet: `${code} ${JSON.stringify(members)}` };
+    return all ? { value: ids } : { notYet: JSON.stringify(report) };
   });
 }
 
@@ -193,9 +244,6 @@ export interface HealStatus {
   readonly repair: { readonly stage: string } | null;
   readonly history: readonly { readonly rule: string; readonly oldMemberId: string }[];
   readonly waiting: readonly { readonly rule: string; readonly reason: string }[];
-  readonly view: {
-    readonly remembered: readonly { readonly memberId: string; readonly index: string }[];
-  };
 }
 
 export async function healStatus(lab: Lab): Promise<readonly HealStatus[]> {
@@ -213,8 +261,13 @@ export interface HealEvent {
 }
 
 /** Returns the agents' events since `sinceMs`. The hosts share this machine's clock. */
-export async function eventsSince(lab: Lab, sinceMs: number): Promise<readonly HealEvent[]> {
-  const { stdout } = await lab.coordinator(['events', '--since', '1h', '-o', 'json']);
-  const { events } = JSON.parse(stdout) as { events: HealEvent[] };
-  return events.filter(({ at }) => Date.parse(at) >= sinceMs);
+export function eventsSince(lab: Lab, sinceMs: number): HealEvent[] {
+  return lab.hosts.flatMap(eventsOn).filter(({ at }) => Date.parse(at) >= sinceMs);
+}
+
+/** Reads an agent's events from its disk, without any line that is still being written. */
+export function eventsOn(host: Host): HealEvent[] {
+  const file = host.path('/var/lib/etcd-agent/events.jsonl');
+  const lines = existsSync(file) ? readFileSync(file, 'utf8').split('\n').slice(0, -1) : [];
+  return lines.filter((line) => line !== '').map((line) => ({ ...JSON.parse(line), node: host.name }));
 }

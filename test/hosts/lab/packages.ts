@@ -1,4 +1,6 @@
 /** Builds the real packages from this checkout, as `npm run package` does. Unchanged packages are not rebuilt. */
+import { createHash } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, must } from './commands.js';
 import type { Host } from './host.js';
@@ -10,25 +12,25 @@ interface AgentPackage {
   readonly version: string;
 }
 
-/** An uncached build takes two minutes on two busy cores. */
-const buildMsMax = 420_000;
+/** An uncached build takes several minutes on two busy cores. */
+const buildMsMax = 840_000;
 
 let defaultBuild: Promise<string[]> | undefined;
 
-/** The agent's packages for this checkout. The build runs once per test file. */
+/** The agent's packages for this checkout. */
 export function agentPackage(): Promise<AgentPackage> {
-  defaultBuild ??= build([]);
+  defaultBuild ??= build('packages');
   return defaultBuild.then(find);
 }
 
 /** The coordinator's .deb, from the same build. */
 export async function coordinatorPackage(): Promise<string> {
-  defaultBuild ??= build([]);
+  defaultBuild ??= build('packages');
   return named(await defaultBuild, /^.*\/etcd-coordinator_.*_amd64\.deb$/)[0];
 }
 
 export async function coordinatorRpm(): Promise<string> {
-  defaultBuild ??= build([]);
+  defaultBuild ??= build('packages');
   return named(await defaultBuild, /^.*\/etcd-coordinator-[\d.]+-1\.x86_64\.rpm$/)[0];
 }
 
@@ -36,16 +38,13 @@ let newer: Promise<AgentPackage> | undefined;
 
 /** The same program with a higher version number, for upgrade tests. Uncompressed, for speed. */
 export function newerAgentPackage(): Promise<AgentPackage> {
-  const out = join(cache, 'newer');
-  newer ??= build(['--version', '99.0.0', '--out', out, '--level', '0', '--package', 'etcd-agent']).then(
-    find,
-  );
+  newer ??= build('newer', '--version', '99.0.0', '--level', '0', '--package', 'etcd-agent').then(find);
   return newer;
 }
 
-/** Built without compression in a separate directory, so that the default packages stay as they are. */
+/** Uncompressed, for speed. */
 export async function arm64Packages(): Promise<{ agentRpm: string; coordinatorDeb: string }> {
-  const files = await build(['--arch', 'arm64', '--out', join(cache, 'arm64'), '--level', '0']);
+  const files = await build('arm64', '--arch', 'arm64', '--level', '0');
   return {
     agentRpm: named(files, /^.*\/etcd-agent-[^/]*\.aarch64\.rpm$/)[0],
     coordinatorDeb: named(files, /^.*\/etcd-coordinator_[^/]*_arm64\.deb$/)[0],
@@ -62,11 +61,29 @@ export async function runSlow(host: Host, program: string, ...args: string[]): P
   return output.stdout;
 }
 
-/** The script prints one line per package, starting with its path. */
-async function build(options: readonly string[]): Promise<string[]> {
-  const program = join(checkout, 'scripts', 'package.mjs');
-  const output = await must(process.execPath, [program, ...options], { timeoutMs: buildMsMax });
-  return output.split('\n').map((line) => line.replace(/ \(.*$/, ''));
+/** Returns the built files. The script takes several seconds even if nothing has changed, so a stamp skips it. */
+async function build(directory: string, ...options: string[]): Promise<string[]> {
+  const out = join(cache, directory);
+  const stamp = join(out, 'inputs.sha256');
+  if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== hashInputs()) {
+    const program = join(checkout, 'scripts', 'package.mjs');
+    await must(process.execPath, [program, '--out', out, ...options], { timeoutMs: buildMsMax });
+    writeFileSync(stamp, hashInputs());
+  }
+  return readdirSync(out).map((name) => join(out, name));
+}
+
+/** The bundles stand for the programs' sources, because every test command builds them first. */
+function hashInputs(): string {
+  const hash = createHash('sha256');
+  for (const directory of ['agent/bundle', 'agent/systemd', 'coordinator/bundle', 'packaging']) {
+    for (const name of readdirSync(join(checkout, directory), { recursive: true, encoding: 'utf8' }).sort()) {
+      const path = join(checkout, directory, name);
+      const isInput = directory.endsWith('/bundle') ? name.endsWith('.cjs') : !/^out\b|\.test\./.test(name);
+      if (isInput && statSync(path).isFile()) hash.update(name).update(readFileSync(path));
+    }
+  }
+  return hash.digest('hex');
 }
 
 function find(files: readonly string[]): AgentPackage {

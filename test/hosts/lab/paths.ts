@@ -31,7 +31,7 @@ export interface Slot {
   readonly lockFile: string;
 }
 
-const slotsMax = 2;
+const slotsMax = 4;
 export const slots: readonly Slot[] = Array.from({ length: slotsMax }, (_, at) => slotOf(at + 1));
 
 /** Makes a child run use its parent's slot. */

@@ -1,19 +1,17 @@
 /** Runs PostgreSQL under Patroni on a host that has the `patroni` layer. */
-import { until } from './commands.js';
+import { until, waitMsMax } from './commands.js';
 import type { Host } from './host.js';
 
-/** Patroni makes PostgreSQL read-only when it has not reached etcd for this long. */
-export const ttlSeconds = 20;
 export const patroniFile = '/etc/patroni/db.yml';
 
 export const sql = (host: Host, statement: string) =>
   host.run('runuser', '-u', 'postgres', '--', 'psql', '-h', '/tmp', '-Atc', statement);
 
-/** Starts the unit `db` with `etcdSettings` as its `etcd3` section, and creates the table `t`. */
+/** Starts the unit `db` with `etcdSettings` as its `etcd3` section, and creates the table `t`. `ttl` is in seconds. */
 export async function startPatroni(
   host: Host,
   etcdSettings: string,
-  ttl = ttlSeconds,
+  ttl: number,
   { requiresEtcd = false } = {},
 ): Promise<void> {
   const programs = await host.must('sh', '-c', 'ls -d /usr/lib/postgresql/*/bin');
@@ -25,6 +23,7 @@ restapi: { listen: '127.0.0.1:8008', connect_address: '127.0.0.1:8008' }
 ${etcdSettings}
 bootstrap:
   dcs: { ttl: ${ttl}, loop_wait: 5, retry_timeout: ${ttl / 2 - 5} }
+  initdb: [no-sync]
 postgresql:
   listen: 127.0.0.1:5432
   connect_address: 127.0.0.1:5432
@@ -39,10 +38,19 @@ postgresql:
   const unit = ['--unit=db', '--uid=postgres', '--property=KillMode=process'];
   const dependencies = ['--property=Requires=etcd.service', '--property=After=etcd.service'];
   await host.must('systemd-run', ...unit, ...(requiresEtcd ? dependencies : []), 'patroni', patroniFile);
-  await until('PostgreSQL to take writes', 90_000, async () => {
+  await until('PostgreSQL to take writes', waitMsMax, async () => {
     const { code, stderr } = await sql(host, 'create table t (id serial)');
     if (code === 0) return { value: true };
     const { stdout } = await host.run('journalctl', '-u', 'db', '-n', '15', '--no-pager');
     return { notYet: `${stderr}\n${stdout}` };
+  });
+}
+
+/** Waits for a cycle in which Patroni renews its lock. */
+export async function lockRenewed(host: Host): Promise<void> {
+  const since = `--since=@${Math.ceil(Date.now() / 1_000)}`;
+  await until('Patroni renews its lock', 60_000, async () => {
+    const log = await host.must('journalctl', '--unit=db', since, '--no-pager');
+    return log.includes('the leader with the lock') ? { value: true } : { notYet: log };
   });
 }

@@ -3,13 +3,10 @@ import { copyFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect } from 'vitest';
 import type { Host } from './host.js';
-import type { Lab } from './lab.js';
+import { commandMsMax, type Lab } from './lab.js';
 import { agentPackage, coordinatorPackage } from './packages.js';
 
-/** The commands wait for disks, elections and packages, and the machine may be busy. */
-export const blockMsMax = 240_000;
-
-/** Copies both packages to /root on `first`, and gives its root user ssh access to every host. */
+/** Copies both packages to /root on `first`, and gives its root user ssh access to every running host. */
 export async function equipOperator(lab: Lab, first: Host): Promise<void> {
   const { deb } = await agentPackage();
   for (const file of [deb, await coordinatorPackage()]) {
@@ -17,7 +14,7 @@ export async function equipOperator(lab: Lab, first: Host): Promise<void> {
   }
   await first.must('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', '/root/.ssh/id_ed25519');
   const key = await first.must('cat', '/root/.ssh/id_ed25519.pub');
-  for (const host of lab.hosts) {
+  for (const host of lab.hosts.filter(({ isRunning }) => isRunning)) {
     const letIn =
       'mkdir -p -m 700 /root/.ssh && echo "$1" >> /root/.ssh/authorized_keys; ssh-keygen -q -A; systemctl start ssh';
     await host.must('sh', '-c', letIn, 'sh', key);
@@ -31,11 +28,11 @@ export async function replay(
   host: Host,
   block: string,
   exitCode = 0,
-  { answer = 'y', timeoutMs = blockMsMax } = {},
+  { answer = 'y' } = {},
 ): Promise<string> {
   host.write('/root/block.sh', `cd /root\nset -e -o pipefail\n${block}`);
   const output = await host.runWith(
-    { input: `${answer}\n`, timeoutMs },
+    { input: `${answer}\n`, timeoutMs: commandMsMax },
     'script',
     '-qefc',
     'bash /root/block.sh',

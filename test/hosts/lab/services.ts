@@ -1,11 +1,17 @@
 /** Queries and controls a host's systemd. */
 import { expect } from 'vitest';
-import { until } from './commands.js';
+import { until, untilMatches, waitMsMax } from './commands.js';
 import type { Host } from './host.js';
 import { checkoutInHost, nodeInHost } from './paths.js';
 
 export function property(host: Host, unit: string, name: string): Promise<string> {
   return host.must('systemctl', 'show', '--value', '-p', name, unit);
+}
+
+export function waitForState(host: Host, unit: string, state: string): Promise<string> {
+  return until(`${unit} on ${host.name} is ${state}`, waitMsMax, async () =>
+    asExpected(await property(host, unit, 'ActiveState'), state),
+  );
 }
 
 /** Waits until etcd.service has refused or deferred a start, and checks that etcd is not running. */
@@ -17,13 +23,24 @@ export async function expectRefused(host: Host): Promise<void> {
   expect(await property(host, 'etcd', 'MainPID')).toBe('0');
 }
 
-/** Repeats the pending start after a boot as if the time for which it waits for an agent had passed. */
-export async function skipGracePeriod(host: Host): Promise<void> {
-  await host.must(
-    'sh',
-    '-ec',
-    'echo -1000 >/run/etcd-agent/first-attempt; systemctl restart --no-block etcd',
-  );
+/** Expects `systemctl start` to fail with the reason in the status and without a retry. */
+export async function expectStartFails(host: Host, reason: string, next: string): Promise<void> {
+  expect((await host.run('systemctl', 'start', 'etcd')).code).toBe(1);
+  await host.must('journalctl', '--sync');
+  const { stdout } = await host.run('systemctl', 'status', '--full', '--no-pager', 'etcd');
+  expect(stdout).toMatch(new RegExp(`\\]: refusing to start etcd: .*${reason}(.*\\n){1,3}.*\\]: .*${next}`));
+  await expectRefused(host);
+  expect(await property(host, 'etcd', 'NRestarts')).toBe('0');
+}
+
+export function waitForUnitStatus(host: Host, pattern: RegExp): Promise<string> {
+  return untilMatches(pattern, async () => (await host.run('systemctl', 'status', '--full', 'etcd')).stdout);
+}
+
+/** Repeats the pending start after a boot as if only `secondsLeft` of its two-minute wait for an agent remained. */
+export async function skipGracePeriod(host: Host, secondsLeft = 0): Promise<void> {
+  const firstAttempt = `$(($(cut -d. -f1 /proc/uptime) - ${120 - secondsLeft}))`;
+  await host.sh(`echo ${firstAttempt} >/run/etcd-agent/first-attempt; systemctl restart --no-block etcd`);
 }
 
 export async function mainPid(host: Host, unit: string): Promise<string> {

@@ -44,11 +44,21 @@ export async function makeOperator(
   writeFileSync(knownHosts, '');
 }
 
-/** Starts sshd with new host keys and an sftp server that can be paused. */
+/** Gives a new operator root access to the hosts. */
+export async function allowRoot(hosts: readonly Host[]): Promise<void> {
+  await makeOperator({});
+  for (const host of hosts) {
+    await startSshd(host);
+    await authorise(host, 'root');
+    await addKnownHost(host);
+  }
+}
+
+/** Starts sshd with a new host key and an sftp server that can be paused. */
 export async function startSshd(host: Host): Promise<void> {
   host.write('/usr/local/bin/sftp-held', pausableSftp);
-  host.write('/etc/ssh/sshd_config.d/lab.conf', 'UseDNS no\nMaxStartups 100\n');
-  const makeReady = `chmod +x /usr/local/bin/sftp-held; rm -f /etc/ssh/ssh_host_*; ssh-keygen -q -A
+  const makeReady = `chmod +x /usr/local/bin/sftp-held; rm -f /etc/ssh/ssh_host_*
+    ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key
     sed -i 's|^Subsystem.*|Subsystem sftp /usr/local/bin/sftp-held|' /etc/ssh/sshd_config; systemctl start ssh`;
   await host.must('sh', '-c', makeReady);
 }

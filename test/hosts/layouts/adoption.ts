@@ -19,7 +19,6 @@ export interface Operator {
   run(args: readonly string[]): Promise<Output>;
 }
 
-export const commandMsMax = 480_000;
 /** The topology that `adopt take` writes to the working directory. */
 export const adoptedFile = 'cluster.adopted.yaml';
 
@@ -42,7 +41,7 @@ export class Adoption {
     readonly operator: Operator = {
       dir: runDir,
       connection: adoptOptions,
-      run: (args) => lab.coordinator(args, { cwd: runDir, timeoutMs: commandMsMax }),
+      run: (args) => lab.coordinator(args, { cwd: runDir }),
     },
   ) {}
 

@@ -7,15 +7,13 @@ import type { Lab } from '../lab/lab.js';
 import { runDir } from '../lab/paths.js';
 import { smallDeb } from '../lab/small-deb.js';
 import * as ssh from '../lab/ssh.js';
-import { type Client, connectionOptions, onAll } from './layout.js';
+import { type Client, connectionOptions } from './layout.js';
 
 export const topologyFile = join(runDir, 'cluster.yaml');
 
 /** Pass this to `hostSuite` as `prepare`, so that `coordinator install` finds no agent. */
 export function withoutAgent(host: Host): void {
   rmSync(host.path('/usr/bin/etcd-agent'), { force: true });
-  // Reading the package lists would take apt several seconds.
-  rmSync(host.path('/var/lib/apt/lists'), { recursive: true });
 }
 
 /** The connection options for `coordinator adopt`. */
@@ -38,19 +36,12 @@ export async function inspectAndInit(lab: Lab, admin: Client): Promise<void> {
   expect([0, 3], inspected.stderr).toContain(inspected.code);
   const initialized = await lab.coordinator(['init', '-f', topologyFile]);
   expect(initialized.code, initialized.stderr).toBe(0);
-  await ssh.makeOperator({});
-  await onAll(lab, async (host) => {
-    await ssh.startSshd(host);
-    await ssh.authorise(host, 'root');
-    await ssh.addKnownHost(host);
-  });
+  await ssh.allowRoot(lab.hosts);
 }
 
 /** Runs `install` on the named nodes, or on all of them. */
 export async function installAgents(lab: Lab, ...nodes: string[]): Promise<void> {
   const options = ['--package', await smallDeb('0.1.0'), '--ssh-config', ssh.sshConfig];
-  const { code, stdout, stderr } = await lab.coordinator(['install', ...nodes, ...options], {
-    timeoutMs: 300_000,
-  });
+  const { code, stdout, stderr } = await lab.coordinator(['install', ...nodes, ...options]);
   expect(code, stdout + stderr).toBe(0);
 }

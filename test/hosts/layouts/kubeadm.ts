@@ -2,42 +2,31 @@
  * kubeadm's external etcd. Real kubeadm writes the certificates and the static pod manifest, and a stand-in for the
  * kubelet runs the pod. As in the Kubernetes documentation, the CA key stays on the first host.
  */
-import { copyFileSync, cpSync, existsSync, mkdirSync, rmSync } from 'node:fs';
+import { copyFileSync, cpSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { installCondaProgram } from '../../support/conda-program.js';
-import { kubernetesVersion } from '../../worlds/kubernetes/binary.js';
+import { kubeadmProgram, kubernetesVersion } from '../../worlds/kubernetes/binary.js';
 import type { Host } from '../lab/host.js';
-import { checkout } from '../lab/paths.js';
 import { imageRoot, installKubeletStandIn, standInUnit } from './kubelet-stand-in.js';
 import {
   clientUrls,
   copyToHost,
   initialCluster,
   type Layout,
-  onAll,
   pkiDir,
   replaceEtcd,
   startCluster,
 } from './layout.js';
 
-const program = join(checkout, '.cache', 'kubernetes', `kubeadm-${kubernetesVersion}`);
 const pki = '/etc/kubernetes/pki';
-
-/** Returns false if kubeadm cannot be installed. */
-export function installKubeadm(): boolean {
-  installCondaProgram(`kubernetes-node=${kubernetesVersion}`, 'kubeadm', program, 'version');
-  return existsSync(program);
-}
 
 export const kubeadmPhase = (host: Host, ...phase: string[]) =>
   host.must('kubeadm', 'init', 'phase', ...phase, '--config', '/root/kubeadm.yaml');
 
 export const kubeadm: Layout = async (lab) => {
-  if (!installKubeadm()) throw new Error('kubeadm is not available');
-  await onAll(lab, async (host) => {
+  await lab.onAll(async (host) => {
     await replaceEtcd(host, '3.6.18', `${imageRoot}/usr/local/bin`);
     await host.must('userdel', 'etcd');
-    copyToHost(host, program, '/usr/bin/kubeadm');
+    copyToHost(host, kubeadmProgram, '/usr/bin/kubeadm');
     installKubeletStandIn(host);
     host.write(
       '/root/kubeadm.yaml',
@@ -60,7 +49,7 @@ etcd:
   const [first, ...others] = lab.hosts as [Host, ...Host[]];
   await kubeadmPhase(first, 'certs', 'etcd-ca');
   for (const host of others) cpSync(first.path(pki), host.path(pki), { recursive: true });
-  await onAll(lab, async (host) => {
+  await lab.onAll(async (host) => {
     for (const name of ['etcd-server', 'etcd-peer', 'etcd-healthcheck-client', 'apiserver-etcd-client'])
       await kubeadmPhase(host, 'certs', name);
     await kubeadmPhase(host, 'etcd', 'local');

@@ -9,7 +9,6 @@ import {
   copyToHost,
   initialCluster,
   type Layout,
-  onAll,
   pkiDir,
   replaceEtcd,
   startCluster,
@@ -47,7 +46,7 @@ export const kubespray: Layout = async (lab) => {
     ...lab.hosts.flatMap(({ name, address }) => [`DNS:${name}`, `IP:${address}`]),
   ];
   const leaf = (name: string) => createLeaf(ca, join(pkiDir, name), `/CN=etcd-${name}`, names);
-  const [admin] = await onAll(lab, async (host) => {
+  const [admin] = await lab.onAll(async (host) => {
     await replaceEtcd(host, '3.5.16', '/usr/local/bin');
     const files = { member: await leaf(`member-${host.name}`), admin: await leaf(`admin-${host.name}`) };
     for (const [role, { cert, key }] of Object.entries(files)) {

@@ -1,7 +1,9 @@
 /** An etcd cluster that was built without this product, and the steps that every such fixture needs. */
+
 import { copyFileSync, mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type EtcdVersion, etcdBinaries } from '../../support/etcd-binaries.js';
+import { rotating } from '../../support/rotation.js';
 import { type Output, run, until } from '../lab/commands.js';
 import type { Host } from '../lab/host.js';
 import type { Lab } from '../lab/lab.js';
@@ -26,10 +28,11 @@ export interface ForeignCluster {
 /** Builds the cluster on booted hosts, and resolves when every member is healthy. */
 export type Layout = (lab: Lab) => Promise<ForeignCluster>;
 
+/** The adoption tests have four slow cases, and each rotation runs one of them. */
+export const slowCase = rotating(['caRotation', 'rsaKeys', 'hardenAndUpgrade', 'undoFromExport'] as const);
+
 /** The directory on the test machine in which a layout creates its certificates. */
 export const pkiDir = join(runDir, 'foreign-pki');
-
-export const onAll = <T>(lab: Lab, act: (host: Host) => Promise<T>) => Promise.all(lab.hosts.map(act));
 
 export const clientUrls = (lab: Lab, scheme = 'https') =>
   lab.hosts.map(({ address }) => `${scheme}://${address}:2379`);
@@ -57,7 +60,7 @@ export function copyToHost(host: Host, source: string, path: string): void {
 
 export async function startCluster(lab: Lab, unit: string, client: Client): Promise<void> {
   const start = 'systemctl daemon-reload; systemctl enable "$0"; systemctl start --no-block "$0"';
-  await onAll(lab, (host) => host.must('sh', '-ec', start, unit));
+  await lab.onAll((host) => host.must('sh', '-ec', start, unit));
   await endpointsHealthy(lab, client);
 }
 
@@ -65,7 +68,7 @@ export async function endpointsHealthy(lab: Lab, client: Client): Promise<void> 
   await until('every endpoint is healthy', 180_000, async () => {
     const { code, stderr } = await etcdctl(client, 'endpoint', 'health');
     if (code === 0) return { value: true };
-    const logs = await onAll(lab, (host) => host.must('journalctl', '-n', '5', '--no-pager'));
+    const logs = await lab.onAll((host) => host.must('journalctl', '-n', '5', '--no-pager'));
     return { notYet: [stderr, ...logs].join('\n') };
   });
 }

@@ -1,14 +1,14 @@
 import { run } from '../lab/commands.js';
 import type { Lab } from '../lab/lab.js';
 import { namespaceOf } from '../lab/paths.js';
-import { type Client, onAll } from './layout.js';
+import type { Client } from './layout.js';
 
 /**
  * Returns, for each host, whether its peer port serves a client with this certificate. The request comes from the
  * host's own address, because etcd also compares the source address with the certificate.
  */
 export function acceptedAsPeer(lab: Lab, { tls }: Client): Promise<boolean[]> {
-  return onAll(lab, async ({ name, address }) => {
+  return lab.onAll(async ({ name, address }) => {
     const client = ['openssl', 's_client', '-quiet', '-connect', `${address}:2380`];
     const identity = ['-cert', tls!.cert, '-key', tls!.key];
     const { stdout } = await run('ip', ['netns', 'exec', namespaceOf(name), ...client, ...identity], {

@@ -10,7 +10,6 @@ import {
   initialCluster,
   type Layout,
   mustEtcdctl,
-  onAll,
   pkiDir,
   replaceEtcd,
   startCluster,
@@ -44,7 +43,7 @@ export const pigsty: Layout = async (lab) => {
   await createCa(ca, '/O=pigsty/OU=ca/CN=pigsty-ca');
   const leaf = (name: string, ...names: string[]) =>
     createLeaf(ca, join(pkiDir, name), `/O=pigsty/CN=${name}`, [`DNS:${name}`, ...names]);
-  const [server] = await onAll(lab, async (host) => {
+  const [server] = await lab.onAll(async (host) => {
     await replaceEtcd(host, '3.6.18', '/usr/bin');
     const files = await leaf(memberName(host), 'DNS:localhost', 'IP:127.0.0.1', `IP:${host.address}`);
     copyToHost(host, files.cacert, '/etc/etcd/ca.crt');

@@ -5,7 +5,6 @@
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { rotating } from '../../support/rotation.js';
 import { must } from '../lab/commands.js';
 import type { Host } from '../lab/host.js';
 import { checkout } from '../lab/paths.js';
@@ -14,9 +13,9 @@ import {
   copyToHost,
   initialCluster,
   type Layout,
-  onAll,
   pkiDir,
   replaceEtcd,
+  slowCase,
   startCluster,
 } from './layout.js';
 
@@ -48,7 +47,7 @@ ${prefix}_KEY_FILE="/etc/etcd/etcd-key.pem"
 ${prefix}_CLIENT_CERT_AUTH="true"
 ${prefix}_TRUSTED_CA_FILE="/etc/etcd/etcd-root-ca.pem"
 ${prefix}_AUTO_TLS="true"`;
-  await onAll(lab, async (host) => {
+  await lab.onAll(async (host) => {
     await replaceEtcd(host, '3.3.25', '/usr/bin');
     host.write('/usr/lib/systemd/system/etcd.service', unit);
     host.write(
@@ -91,12 +90,12 @@ ${tls('ETCD_PEER')}
   return { admin: client, application: client, dataDirs: ['/var/lib/etcd/default.etcd'] };
 };
 
-/** The runbook's 4096-bit RSA keys are slow to generate, so every other rotation uses ECDSA. */
+/** The runbook's 4096-bit RSA keys are slow to generate, so most rotations use ECDSA. */
 async function createCertificates(): Promise<void> {
   mkdirSync(pkiDir, { recursive: true });
   for (const name of ['etcd-root-ca-csr.json', 'etcd-csr.json', 'etcd-gencert.json']) {
     const json = JSON.parse(readFileSync(join(checkout, 'packages/pki/src/testdata', name), 'utf8'));
-    if ('key' in json && rotating(['ecdsa', 'rsa']) === 'ecdsa') json.key = { algo: 'ecdsa', size: 256 };
+    if ('key' in json && slowCase !== 'rsaKeys') json.key = { algo: 'ecdsa', size: 256 };
     writeFileSync(join(pkiDir, name), JSON.stringify(json));
   }
   const script = `cd "$0"; PATH=$1:$PATH

@@ -4,19 +4,14 @@ import { until } from '../lab/commands.js';
 import type { Host } from '../lab/host.js';
 import type { Adoption } from './adoption.js';
 import { inspectAndInit, installAgents } from './agents.js';
-import { type Layout, onAll } from './layout.js';
+import type { Layout } from './layout.js';
 
-export const etcdPids = ({ lab }: Adoption) => onAll(lab, (host) => host.must('pgrep', '-x', 'etcd'));
+export const etcdPids = ({ lab }: Adoption) => lab.onAll((host) => host.must('pgrep', '-x', 'etcd'));
 
 /** Builds the cluster. After every test of the suite, checks that no write has failed permanently or was lost. */
 export function startsCluster(adoption: Adoption, layout: Layout): void {
   afterEach(async ({ task }) => {
     if (task.result?.state === 'pass') await adoption.writer.verify();
-    if (task.result?.state !== 'fail') return;
-    for (const host of adoption.lab.hosts.filter(({ isRunning }) => isRunning))
-      process.stderr.write(
-        (await host.run('journalctl', '--no-pager', '-n', '25', '-u', 'etcd-agent', '-u', 'etcd')).stdout,
-      );
   });
   afterAll(() => adoption.writer?.close());
   test('the cluster runs without agents, and an application writes to it', () => adoption.start(layout));
@@ -72,7 +67,7 @@ export function takesAllAndFinishes(
 ): void {
   test('all nodes are adopted, and the members keep their IDs and names', async () => {
     await adoption.writer.expectStreamsSurvive(() => run('take'));
-    await onAll(adoption.lab, expectManaged);
+    await adoption.lab.onAll(expectManaged);
     expect(await adoption.members()).toEqual(adoption.original);
   });
 
@@ -115,7 +110,7 @@ export async function deleteCaKeys(
     { id: 'caKeyOnHost', what: expect.stringContaining(path) },
     ...remaining.map((id) => ({ id })),
   ]);
-  await onAll(adoption.lab, (host) => host.must('rm', '-f', path));
+  await adoption.lab.onAll((host) => host.must('rm', '-f', path));
   expect(await adoption.hardeningLeft()).toEqual(remaining);
 }
 

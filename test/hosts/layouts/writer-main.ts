@@ -24,7 +24,7 @@ export interface Report {
 const attemptMsMax = 5_000;
 /** Several elections on a busy machine. */
 const retryMsMax = 45_000;
-const pauseMs = 300;
+const pauseMs = 500;
 
 const input = createInterface({ input: process.stdin }).on('close', () => process.exit());
 let client!: Client;

@@ -1,9 +1,12 @@
-/** Loopback clusters that archive their log, and access to their archives. */
+/** Loopback clusters that archive their log, and access to their keys and archives. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { pasteNext } from '../../support/advice.js';
+import { describeOutcome, type Outcome } from '../../support/programs.js';
 import type { TestCluster } from '../../support/test-cluster.js';
 import type { TestNode } from '../../support/test-node.js';
 import { sleep, waitFor } from '../../support/wait.js';
+import { eventLines } from '../loopback/agent-record.js';
 
 export const waitMs = 240_000;
 export const continuous = 'snapshots: { every: 6h, minFreeBytes: 0, continuous: true }\n';
@@ -22,6 +25,12 @@ export async function bootstrapArchived(cluster: TestCluster, etcd = ''): Promis
   await cluster.prepare();
   await cluster.must(['bootstrap', '--yes']);
   await waitForWindows(cluster);
+}
+
+/** Each agent tests a replay after its first snapshot. Reading the events costs less than polling the CLI. */
+export async function waitForTestReplays({ nodes }: TestCluster): Promise<void> {
+  const hasTested = (node: TestNode) => eventLines(node).some((line) => line.includes('a test replay of'));
+  await waitFor('a test replay on every node', () => nodes.every(hasTested), waitMs, 500);
 }
 
 export async function windowsOf(cluster: TestCluster): Promise<Window[]> {
@@ -48,7 +57,10 @@ export function segmentsOf(node: TestNode): string[] {
     .map((name) => join(directory, name));
 }
 
-export function workerPid({ agentPid }: TestNode, worker: 'archive' | 'history'): number | undefined {
+export function workerPid(
+  { agentPid }: TestNode,
+  worker: 'archive' | 'history' | 'upload',
+): number | undefined {
   const children = readFileSync(`/proc/${agentPid}/task/${agentPid}/children`, 'utf8')
     .split(' ')
     .filter(Boolean);
@@ -68,4 +80,27 @@ export async function sampledTime(cluster: TestCluster): Promise<string> {
   const time = new Date().toISOString();
   await windowsOf(cluster);
   return time;
+}
+
+/** Returns the parsed JSON output of etcdctl. Throws on failure. */
+export async function etcdctl(cluster: TestCluster, ...args: string[]) {
+  const outcome = await cluster.etcdctl([...args, '-w', 'json']);
+  if (outcome.code !== 0) throw new Error(`etcdctl ${args.join(' ')} ${describeOutcome(outcome)}`);
+  return JSON.parse(outcome.stdout);
+}
+
+/** Returns the revision of the write. */
+export async function put(cluster: TestCluster, key: string, value = 'classified'): Promise<number> {
+  return (await etcdctl(cluster, 'put', key, value)).header.revision;
+}
+
+export async function valuesUnder(cluster: TestCluster, prefix: string): Promise<string[]> {
+  const { kvs = [] } = await etcdctl(cluster, 'get', '--prefix', prefix);
+  return kvs.map(({ value }: { value: string }) => Buffer.from(value, 'base64').toString());
+}
+
+/** Runs the last undo command that `data log` printed. */
+export function pasteUndo(log: Outcome): Promise<Outcome> {
+  const command = log.stderr.match(/(?<=^to undo [^:]+: ).*/gm)!.at(-1);
+  return pasteNext({ ...log, stderr: `  next: ${command}\n` }, '--yes');
 }

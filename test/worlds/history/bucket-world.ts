@@ -6,6 +6,8 @@ import { Bucket, logPrefix } from '@etcd-agent/offsite';
 import { startS3Front } from '../../support/s3-front.js';
 import { credentialsText, startS3Server } from '../../support/s3-server.js';
 import { testCluster } from '../../support/test-cluster.js';
+import { waitFor } from '../../support/wait.js';
+import { put, waitForWindows, waitMs } from './archived-cluster.js';
 
 export type BucketWorld = Awaited<ReturnType<typeof bucketWorld>>;
 
@@ -53,6 +55,21 @@ export async function bucketWorld(options?: Parameters<typeof testCluster>[0]) {
         const name = parseSegmentName(basename(key), '.age');
         return name === undefined ? [] : [{ ...name, key }];
       });
+    },
+    /** Waits until the bucket has a snapshot of the current history. */
+    async waitForBase(): Promise<void> {
+      const hasBase = async () =>
+        (await waitForWindows(cluster)).some(({ where, current }) => where === 's3' && current);
+      await waitFor('a snapshot in the bucket', hasBase, waitMs, 3_000);
+    },
+    async waitForUpload(revision: number): Promise<number> {
+      const isUploaded = async () => (await this.segments()).some((each) => each.revision >= revision);
+      await waitFor(`revision ${revision} in the bucket`, isUploaded, waitMs, 1_000);
+      return revision;
+    },
+    /** Writes `/key`, and returns the revision once it is in the bucket. */
+    async putAndUpload(value: string): Promise<number> {
+      return this.waitForUpload(await put(cluster, '/key', value));
     },
     uploadCount: () => front.requests.filter((line) => /^PUT .*\/log\/.*\.age/.test(line)).length,
     close: () => Promise.all([cluster.close(), front.stop(), s3.stop()]),

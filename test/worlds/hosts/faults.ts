@@ -1,4 +1,5 @@
 /** Faults to inject on a host, one function each. Recovery is left to the agents. */
+
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { memberIdFromUint64 } from '@etcd-agent/etcd';
@@ -11,11 +12,8 @@ import { enrol, waitForAgentPort } from '../../hosts/lab/operator.js';
 import { partitionNetwork, type Side } from '../../hosts/lab/partition.js';
 import { runDir } from '../../hosts/lab/paths.js';
 import { mainPid } from '../../hosts/lab/services.js';
+import { sleep } from '../../support/wait.js';
 import { dataDir, type HostsWorld } from './hosts-world.js';
-
-export function sleep(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
-}
 
 /** Signals the process directly instead of stopping the unit, so systemd restarts it. */
 export async function signalEtcd(host: Host, signal: 'KILL' | 'TERM' | 'STOP'): Promise<void> {

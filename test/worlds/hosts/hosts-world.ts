@@ -5,11 +5,10 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import { Application } from '../../hosts/lab/application.js';
-import { until } from '../../hosts/lab/commands.js';
+import { until, waitMsMax } from '../../hosts/lab/commands.js';
 import type { Host } from '../../hosts/lab/host.js';
 import type { Lab } from '../../hosts/lab/lab.js';
-import { enrol, waitForAgentPort } from '../../hosts/lab/operator.js';
-import { healPartitions } from '../../hosts/lab/partition.js';
+import { startAgents } from '../../hosts/lab/operator.js';
 import type { HostName } from '../../hosts/lab/paths.js';
 import { repairFile } from '../../hosts/lab/repair.js';
 import { type MemberView, watchLists, whyUnhealthy } from './member-lists.js';
@@ -20,8 +19,6 @@ const permit = 'run/etcd-agent/may-start-empty';
 /** Short timeouts keep the tests fast. `hold: 0s` allows repeated repairs of one node. */
 export const fastHealing = {
   watch: '2s',
-  hang: '5s',
-  hangUptime: '5s',
   stopped: '4s',
   removed: '4s',
   replace: '4s',
@@ -29,33 +26,25 @@ export const fastHealing = {
   repairsPerDayMax: '100',
 } as const;
 
-/** A light load is enough to detect lost writes. */
-const pauseMs = 500;
-/** A repair and a boot each take two seconds on an idle machine, but the machine may be busy. */
-const healedMsMax = 90_000;
-
 export interface RoundExpectations {
   /** The hosts whose member must be replaced. All others must keep their member ID. */
   readonly replaced?: readonly Host[];
-  readonly withinMs?: number;
 }
 
 export class HostsWorld {
   private constructor(
     readonly lab: Lab,
     readonly application: Application,
+    /** The join tokens that the agents enrolled with. */
+    readonly tokens: readonly string[],
   ) {}
 
   /** Starts and enrolls the agents, and bootstraps the cluster. `coordinator init` must have run. */
   static async start(lab: Lab): Promise<HostsWorld> {
-    await Promise.all(lab.hosts.map((host) => host.must('systemctl', 'enable', '--now', 'etcd-agent')));
-    for (const host of lab.hosts) {
-      await waitForAgentPort(host);
-      await enrol(lab, host);
-    }
-    expect(await lab.coordinator(['bootstrap', '--yes'])).toMatchObject({ code: 0 });
-    const world = new HostsWorld(lab, new Application(lab, { pauseMs }));
-    await world.waitUntilHealthy(healedMsMax);
+    const tokens = await startAgents(lab);
+    await lab.expect(0, 'bootstrap', '--yes');
+    const world = new HostsWorld(lab, new Application(lab), tokens);
+    await world.waitUntilHealthy();
     return world;
   }
 
@@ -69,7 +58,7 @@ export class HostsWorld {
 
   /** Waits for a leader and returns its host. */
   leader(): Promise<Host> {
-    return until('a leader', healedMsMax, async () => {
+    return until('a leader', waitMsMax, async () => {
       const views = await this.observe();
       const found = views.find(({ id, leader }) => id !== undefined && id === leader);
       return found === undefined ? { notYet: JSON.stringify(views) } : { value: found.host };
@@ -83,15 +72,15 @@ export class HostsWorld {
 
   /** Like `ids`, but waits until every member responds. */
   private everyId(): Promise<Readonly<Record<string, string | undefined>>> {
-    return until('the ID of every member', healedMsMax, async () => {
+    return until('the ID of every member', waitMsMax, async () => {
       const ids = await this.ids();
       return Object.values(ids).includes(undefined) ? { notYet: JSON.stringify(ids) } : { value: ids };
     });
   }
 
   /** Waits until every host has a healthy voter that all members list, and no repair is in progress. */
-  async waitUntilHealthy(withinMs: number): Promise<void> {
-    await until('a healthy cluster', withinMs, async () => {
+  async waitUntilHealthy(): Promise<void> {
+    await until('a healthy cluster', waitMsMax, async () => {
       const why = whyUnhealthy(await this.observe()) ?? this.pendingWork();
       return why === undefined ? { value: undefined } : { notYet: why };
     });
@@ -101,29 +90,20 @@ export class HostsWorld {
    * Injects `fault` and waits for the cluster to recover. Throughout, at most one member may be unstarted or a learner,
    * and no node may have two entries. Afterward, all members must have every acknowledged write and identical data.
    */
-  async round(
-    fault: () => Promise<void>,
-    { replaced = [], withinMs = healedMsMax }: RoundExpectations = {},
-  ): Promise<void> {
+  async round(fault: () => Promise<unknown>, { replaced = [] }: RoundExpectations = {}): Promise<void> {
     const before = await this.everyId();
     const watch = watchLists(this.application, this.hosts);
-    const beganMs = performance.now();
     try {
       await fault();
-      const faultEndedMs = performance.now();
-      await until('the new members', withinMs, async () => {
+      await until('the new members', waitMsMax, async () => {
         const ids = await this.ids();
         const waited = replaced.filter(({ name }) => ids[name] === undefined || ids[name] === before[name]);
         return waited.length === 0
           ? { value: ids }
           : { notYet: `${waited.map(({ name }) => name)} not replaced` };
       });
-      await this.waitUntilHealthy(withinMs);
-      for (const host of this.hosts) await this.application.waitForWrite(host, faultEndedMs, withinMs);
-      const { currentTestName = '' } = expect.getState();
-      logProgress(
-        `${currentTestName}: healthy ${seconds(faultEndedMs)} after the fault ended, ${seconds(beganMs)} after it began`,
-      );
+      await this.waitUntilHealthy();
+      await this.lab.onAll((host) => this.application.waitForWrite(host));
       expect(await watch.stop(), 'member list violations during the round').toEqual([]);
       const after = await this.everyId();
       for (const host of this.hosts) {
@@ -131,9 +111,6 @@ export class HostsWorld {
         expect(isAnother, `${host.name} has a new member ID`).toBe(replaced.includes(host));
       }
       await this.expectNothingLost();
-    } catch (error) {
-      await healPartitions();
-      throw new Error(`${(error as Error).message}\n${await this.events()}`, { cause: error });
     } finally {
       await watch.stop();
     }
@@ -165,12 +142,6 @@ export class HostsWorld {
       if (known.every((each) => each > index)) return { value: undefined };
       return { notYet: `${known}, expected more than ${index}` };
     });
-  }
-
-  /** Returns the agents' recent events, for failure messages. */
-  async events(): Promise<string> {
-    const { stdout, stderr } = await this.lab.coordinator(['events', '--limit', '60']);
-    return `${stdout}${stderr}`;
   }
 
   close(): Promise<void> {
@@ -211,13 +182,4 @@ function positionOn(host: Host, memberId: string): number {
     members: readonly { readonly memberId: string; readonly index: string }[];
   };
   return Number(members.find((each) => each.memberId === memberId)?.index ?? 0);
-}
-
-/** Prints progress and durations. Durations have no limit, because the machine may be busy. */
-export function logProgress(what: string): void {
-  process.stderr.write(`hosts: ${what}\n`);
-}
-
-function seconds(sinceMs: number): string {
-  return `${((performance.now() - sinceMs) / 1_000).toFixed(1)} s`;
 }

@@ -1,7 +1,9 @@
 /** Injects each fault of a random round on a booted host. */
+
 import type { Host } from '../../hosts/lab/host.js';
 import { healPartitions, partitionNetwork } from '../../hosts/lab/partition.js';
 import { waitForRepairStage } from '../../hosts/lab/repair.js';
+import { sleep } from '../../support/wait.js';
 import {
   copyDisk,
   corruptWal,
@@ -12,7 +14,6 @@ import {
   reinstall,
   rollBack,
   signalEtcd,
-  sleep,
   wipe,
 } from './faults.js';
 import type { HostsWorld } from './hosts-world.js';

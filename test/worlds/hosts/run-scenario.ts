@@ -1,7 +1,9 @@
 /** Runs the scenarios of `test/scenarios` in sequence on one cluster of booted hosts. */
+
 import type { Host } from '../../hosts/lab/host.js';
 import { healPartitions, partitionNetwork } from '../../hosts/lab/partition.js';
 import type { Fault, FaultKind, Scenario, Target } from '../../scenarios/scenario.js';
+import { sleep } from '../../support/wait.js';
 import {
   copyDisk,
   isolateHost,
@@ -11,7 +13,6 @@ import {
   regainAddress,
   reinstall,
   rollBack,
-  sleep,
   wipe,
 } from './faults.js';
 import type { HostsWorld } from './hosts-world.js';

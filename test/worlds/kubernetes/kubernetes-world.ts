@@ -1,6 +1,3 @@
-/** A three-node playground and a real kube-apiserver, in a network namespace with loopback only. */
-import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { expect } from 'vitest';
 import {
   defaultEtcdVersion,
@@ -16,25 +13,13 @@ import {
 } from '../../support/index.js';
 import { kubeApiserver } from './binary.js';
 
-export const lifeMsMax = 600_000;
-const waitMsMax = 120_000;
+export const lifeMsMax = 1_200_000;
+const waitMsMax = 240_000;
 const configMaps = '/api/v1/namespaces/default/configmaps';
 const functions = `
 coordinator() { "$NODE" "$COORDINATOR" "$@"; }
 etcdctl() { "$ETCDCTL" "$@"; }
 api() { curl -fsSk -m 15 -H 'Authorization: Bearer test' -H 'Content-Type: application/json' "https://127.0.0.1:6443$@"; }`;
-
-export function whyUnavailable(): string | undefined {
-  if (!existsSync(kubeApiserver))
-    return 'kube-apiserver is not installed; npm run test:all needs micromamba for that';
-  const { status } = spawnSync('unshare', [
-    '--net',
-    'sh',
-    '-c',
-    'ip link set lo up && command -v nsenter && command -v curl',
-  ]);
-  return status === 0 ? undefined : 'it needs root, unshare, nsenter, ip and curl';
-}
 
 export class KubernetesWorld {
   readonly dir = workspace('kubernetes');
@@ -76,7 +61,7 @@ export class KubernetesWorld {
       '--service-account-issuer=test --service-account-key-file=accounts.pem --service-account-signing-key-file=accounts.pem',
     ];
     this.server = this.spawn(`exec "$KUBE_APISERVER" ${flags.join(' ')}`);
-    this.writer ??= this.spawn(`n=0; while sleep 0.2; do
+    this.writer ??= this.spawn(`n=0; while sleep 0.5; do
       n=$((n + 1))
       if api ${configMaps} -o /dev/null -d '{"metadata":{"name":"write-'$n'"}}'; then echo write-$n; fi
     done`);
@@ -86,7 +71,8 @@ export class KubernetesWorld {
   /** Waits for new writes and for a compaction beyond the current revision, and checks that no acknowledged write is lost. */
   async expectWritesAndCompaction(): Promise<void> {
     const written = () => this.writer!.stdout().split('\n').slice(0, -1);
-    const get = (flags: string) => `eval "$(coordinator env)"; etcdctl get key ${flags}`;
+    const { stdout: variables } = await this.must('coordinator env');
+    const get = (flags: string) => `${variables}\netcdctl get key ${flags}`;
     const before = written().length;
     await this.until('writes', () => written().length > before + 1);
     const { revision } = JSON.parse((await this.must(get('-w json'))).stdout).header;

@@ -20,6 +20,7 @@ import {
   testCluster,
   waitFor,
 } from '../../support/index.js';
+import { withEtcdAdmin } from './etcd-access.js';
 
 export function defineBootstrapTests(version: EtcdVersion): void {
   let cluster: TestCluster;
@@ -157,16 +158,20 @@ export function defineBootstrapTests(version: EtcdVersion): void {
     const serial = Buffer.from(readCertificate(inState('admin', 'etcd-client.pem')).serial, 'hex');
     const at = new Date();
     const list = await createRevocationList(authority, [{ serial, at }], at);
-    const read = () => cluster.etcdctl(['get', 'greeting'], [node!]);
-    // A running agent could replace the list before etcdctl connects.
+    const isAdmitted = () =>
+      withEtcdAdmin(cluster, node!, (admin) => admin.status()).then(
+        () => true,
+        () => false,
+      );
+    // A running agent could replace the list before the client connects.
     node!.pauseAgent();
     try {
       writeFileSync(join(node!.confDir, 'etcd.crl'), list);
-      expect((await read()).code).not.toBe(0);
+      expect(await isAdmitted()).toBe(false);
     } finally {
       node!.resumeAgent();
     }
-    await waitFor('the agent to restore its revocation list', async () => (await read()).code === 0, 60_000);
+    await waitFor('the agent to restore its revocation list', isAdmitted, 60_000, 500);
   });
 
   test('a second bootstrap exits 0 and changes no process, cluster record or etcd.conf', async () => {

@@ -4,7 +4,10 @@
  */
 import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
-import type { TestCluster } from '../../support/index.js';
+import { sleep, type TestCluster } from '../../support/index.js';
+
+/** Without a pause, the handshakes would saturate a core. */
+const pauseMs = 100;
 
 export interface ConnectionResults {
   readonly answered: number;
@@ -34,6 +37,7 @@ export async function connectRepeatedly(
       } catch (error) {
         failures.push(`${name}: ${(error as Error).message}`);
       }
+      await sleep(pauseMs);
     }
   };
   const running = Promise.all(Array.from({ length: count }, (_, at) => connectLoop(at)));

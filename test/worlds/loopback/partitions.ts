@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { freePorts, sleep, type TestNode } from '../../support/index.js';
 import { powerOff } from './faults.js';
 import { HealingWorld, type WorldOptions } from './healing-world.js';
-import { TcpProxy } from './tcp-proxy.js';
+import { TcpProxy, unidentified } from './tcp-proxy.js';
 
 export class Partitions {
   private readonly cuts = new Set<string>();
@@ -52,6 +52,12 @@ export class Partitions {
     await Promise.all(this.proxies.map((proxy) => proxy.close()));
   }
 
+  /** Identifying a source can outlast etcd's dial timeout on a busy machine, so it delays data only during a partition. */
+  private mayPass(sender: string, receiver: string): boolean {
+    if (sender === unidentified || receiver === unidentified) return this.cuts.size === 0;
+    return !this.cuts.has(`${sender} ${receiver}`);
+  }
+
   private refresh(): void {
     for (const proxy of this.proxies) proxy.refresh();
   }
@@ -77,7 +83,7 @@ export class Partitions {
             targetPort,
             to: node.name,
             findSourceNode: (port) => this.findSourceNode(port, listenPort),
-            mayPass: (sender, receiver) => !this.cuts.has(`${sender} ${receiver}`),
+            mayPass: (sender, receiver) => this.mayPass(sender, receiver),
             delayMs: (sender, receiver) =>
               sender === receiver ? 0 : (this.delaysMs.get(sender) ?? 0) + (this.delaysMs.get(receiver) ?? 0),
           }),

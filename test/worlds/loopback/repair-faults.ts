@@ -20,7 +20,7 @@ export interface InjectedFaults {
 
 /**
  * Kills the victim once at each stage that the node's repair journal reaches, and restarts the agent. Returns when the
- * repair finishes, and throws after `timeoutMs`.
+ * repair finishes, and throws if one stage outlasts `timeoutMs`.
  */
 export async function injectFaultAtEveryStage(
   node: TestNode,
@@ -28,7 +28,7 @@ export async function injectFaultAtEveryStage(
   timeoutMs: number,
 ): Promise<InjectedFaults> {
   const at: string[] = [];
-  const deadline = performance.now() + timeoutMs;
+  let deadline = performance.now() + timeoutMs;
   await waitFor('a repair to begin', () => journalOf(node) !== undefined, timeoutMs, 1);
   for (;;) {
     const journal = journalOf(node);
@@ -42,6 +42,7 @@ export async function injectFaultAtEveryStage(
       continue;
     }
     at.push(journal.stage);
+    deadline = performance.now() + timeoutMs;
     await injectFault(node, victim);
     if (!node.agentIsRunning) await node.startAgent();
   }

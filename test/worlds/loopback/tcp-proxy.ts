@@ -6,11 +6,8 @@ import { once } from 'node:events';
 import { createConnection, createServer, type Server, type Socket } from 'node:net';
 import { sleep } from '../../support/index.js';
 
-interface Wire {
-  /** The names of the connection's source and destination. */
-  readonly from: string;
-  readonly to: string;
-}
+/** The sender or receiver while the source of a connection is still being identified. */
+export const unidentified = 'unidentified';
 
 export interface ProxyOptions {
   readonly listenPort: number;
@@ -56,43 +53,44 @@ export class TcpProxy {
     target.on('error', () => dialler.destroy());
     // Identifying the source is expensive, and peers redial a stopped member many times per second.
     if (!(await once(target, 'connect').catch(() => false))) return;
-    const from = port === undefined ? 'outside' : await options.findSourceNode(port);
     if (dialler.destroyed) return void target.destroy();
-    // `close` would wait forever for a connection that was still being identified when it began.
+    // `close` would wait forever for a connection that was still being set up when it began.
     if (!this.server.listening) {
       target.destroy();
       return void dialler.destroy();
     }
-    const link = new Link({ from, to: options.to }, dialler, target, options);
+    const link = new Link(dialler, target, options);
     this.links.add(link);
     dialler.once('close', () => {
       link.end();
       this.links.delete(link);
     });
+    link.from = port === undefined ? 'outside' : await options.findSourceNode(port);
+    link.refresh();
   }
 }
 
 /** One proxied connection. Each direction can be paused separately. */
 class Link {
+  from = unidentified;
   /** The latest delayed delivery to each socket. Later data waits for it, which preserves the order. */
   private readonly deliveries = new Map<Socket, Promise<void>>();
 
   constructor(
-    private readonly wire: Wire,
     private readonly dialler: Socket,
     private readonly target: Socket,
     private readonly options: ProxyOptions,
   ) {
     this.target.on('error', () => this.end());
     this.target.once('close', () => this.end());
-    this.pump(dialler, this.target, () => options.delayMs?.(wire.from, wire.to) ?? 0);
-    this.pump(this.target, dialler, () => options.delayMs?.(wire.to, wire.from) ?? 0);
+    this.pump(dialler, this.target, () => options.delayMs?.(this.from, options.to) ?? 0);
+    this.pump(this.target, dialler, () => options.delayMs?.(options.to, this.from) ?? 0);
     this.refresh();
   }
 
   refresh(): void {
-    const { from, to } = this.wire;
-    const { mayPass } = this.options;
+    const { from } = this;
+    const { to, mayPass } = this.options;
     for (const [socket, passes] of [
       [this.dialler, mayPass(from, to)],
       [this.target, mayPass(to, from)],

@@ -1,10 +1,13 @@
 /** Hosts boot with an agent that does not start, or that stops working. */
-import { expect, test } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import type { Fault } from '../../scenarios/scenario.js';
 import { SimChance } from './chance.js';
+import { restoreRealPorts } from './coordinator-ports.js';
 import { Invariants } from './invariants.js';
 import { SimCluster } from './sim-cluster.js';
 import { SimFaults } from './sim-faults.js';
+
+afterEach(restoreRealPorts);
 
 async function start(seed: string) {
   const invariants = new Invariants();

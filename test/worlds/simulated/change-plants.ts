@@ -1,11 +1,11 @@
 /**
  * Planted bugs in changing a running cluster. Each replaces one part of the healing logic or of the coordinator's
- * engine. Seeds in which an operator changes the cluster detect them.
+ * record. Seeds in which an operator changes the cluster detect them.
  */
 import { withFalseObservation } from './plants.js';
 import type { ClusterOptions } from './sim-cluster.js';
 
-export type Planted = Pick<ClusterOptions, 'parts' | 'engine'>;
+export type Planted = Pick<ClusterOptions, 'parts' | 'editRecord'>;
 
 export const changePlants: Readonly<Record<string, Planted>> = {
   /** Versions: assumes that all members support the features of the local etcd. */
@@ -29,12 +29,9 @@ export const changePlants: Readonly<Record<string, Planted>> = {
 
   /** Joins: a new node replaces a live member. */
   livePlaceTaken: {
-    engine: ({ withNodes }) => ({
-      withNodes: (record, nodes, added) => {
-        const [{ memberId }] = record.members as [(typeof record.members)[number]];
-        const next = withNodes(record, nodes, added);
-        return { ...next, replaces: next.replaces.map(({ node }) => ({ node, memberId })) };
-      },
+    editRecord: (record) => ({
+      ...record,
+      replaces: record.replaces.map(({ node }) => ({ node, memberId: record.members[0]!.memberId })),
     }),
   },
 };

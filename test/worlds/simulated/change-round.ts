@@ -28,6 +28,11 @@ export function changeRound(chance: SimChance, names: readonly Target[], version
   ]);
   let beginMs = 0;
   for (const change of changes.slice(0, chance.int(1, 2))) {
+    // The coordinator upgrades only a recent 3.5 release to 3.6.
+    if (change.kind === 'upgrade' && change.to.startsWith('3.6.'))
+      at(beginMs, { kind: 'upgrade', to: '3.5.37' });
+    // It also refuses an address change on 3.5.0 to 3.5.19.
+    if (change.kind === 'moveNode' && version === '3.5.16') at(beginMs, { kind: 'upgrade', to: '3.5.30' });
     at(beginMs, change);
     for (let count = chance.int(0, 3); count > 0; count--)
       disturb(chance, names, beginMs + chance.between(0, changeMs), at);

@@ -1,7 +1,7 @@
 /** Re-exports the coordinator code and types that the simulator uses. */
-import { rolling } from '@etcd-agent/coordinator';
+import { coordinatorCore } from '@etcd-agent/coordinator';
 
-export type { ClusterState, MemberState, NodeLink } from '@etcd-agent/coordinator';
-export type RollingCore = Awaited<ReturnType<typeof rolling>>;
+export type { ClusterRecord } from '@etcd-agent/coordinator';
+export type CoordinatorCore = Awaited<ReturnType<typeof coordinatorCore>>;
 
-export { rolling };
+export { coordinatorCore };

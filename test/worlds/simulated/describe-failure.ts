@@ -1,9 +1,11 @@
 /** Formats a failed run: the injected faults, the violations, the log tail and the command that reproduces it. */
+
+import { rotation } from '../../support/rotation.js';
 import { maintenanceSeed, operatedIn, slownessSeed } from './run-seed.js';
 import type { Job, JobResult } from './seed-worker.js';
 
 /** Matches the log lines that describe the run's setup and faults. */
-const setupOrFaultLine = / (seed|scenario|fault|danger) /;
+const setupOrFaultLine = / (seed|scenario|fault|danger|inject) /;
 
 /** `logLinesMax` is the length of the log tail. */
 export function describeFailure({ job, failures, log }: JobResult, logLinesMax: number): string {
@@ -22,11 +24,14 @@ export function describeFailure({ job, failures, log }: JobResult, logLinesMax: 
 }
 
 function nameOf(job: Job): string {
+  if (job.kind === 'sweep') return JSON.stringify(job.sweep);
   if (job.kind === 'pair') return `${job.name}, seed ${job.seed}`;
   return job.kind === 'seed' ? `seed ${job.seed}` : `${job.name} (${job.version}, ${job.flavour})`;
 }
 
 function commandOf(job: Job): string {
+  if (job.kind === 'sweep')
+    return `npm run test:all -- ${'repair' in job.sweep ? 'every-step' : 'operation-steps'} --rotation ${rotation}`;
   if (job.kind === 'pair') return `npm run sim -- --pair ${job.name} --seeds 1 --from ${job.seed} --verbose`;
   const what =
     job.kind === 'seed'

@@ -132,6 +132,10 @@ export class EtcdModel {
     return leader !== undefined;
   }
 
+  listensAt(clientURL: string): boolean {
+    return this.#world.atClientURL(clientURL) !== undefined;
+  }
+
   /** Lists the running processes for the invariant checks. Production code never sees this. */
   running(): readonly RunningEtcd[] {
     return this.#world.processes().map((process) => ({

@@ -7,34 +7,29 @@ import type { Job, JobResult } from './seed-worker.js';
 
 const workers = Math.max(2, Math.min(availableParallelism(), 8));
 /** Enough failures to compare them. */
-export const failuresMax = 3;
+const failuresMax = 3;
 /** The number of log lines printed for a failure. */
 const logLinesMax = 80;
 
-/** Returns the failed jobs. Starts no new job after `atMost` failures, or once `performance.now()` passes `untilMs`. */
-export async function failuresOf(
-  jobs: readonly Job[],
-  atMost: number,
-  untilMs = Number.POSITIVE_INFINITY,
-): Promise<{ readonly failed: readonly JobResult[]; readonly done: number }> {
+/** Returns the failed jobs. Starts no new job after `atMost` failures. */
+export async function failuresOf(jobs: readonly Job[], atMost = jobs.length): Promise<JobResult[]> {
   const failed: JobResult[] = [];
-  let done = 0;
   await runMany(jobs, {
-    workers,
+    // Sweeps run alongside other test files, and every additional process must compile the product again.
+    workers: jobs[0]?.kind === 'sweep' ? 1 : workers,
     onResult: (result) => {
-      done += 1;
       if (result.failures.length > 0) failed.push(result);
     },
-    enough: () => failed.length >= atMost || performance.now() > untilMs,
+    enough: () => failed.length >= atMost,
   });
-  return { failed, done };
+  return failed;
 }
 
 export async function expectNoFailures(jobs: readonly Job[]): Promise<void> {
-  const { failed } = await failuresOf(jobs, failuresMax);
+  const failed = await failuresOf(jobs, failuresMax);
   if (failed.length > 0) expect.fail(formatFailures(failed));
 }
 
-export function formatFailures(failed: readonly JobResult[]): string {
+function formatFailures(failed: readonly JobResult[]): string {
   return `\n${failed.map((result) => describeFailure(result, logLinesMax)).join('\n\n')}`;
 }

@@ -78,9 +78,9 @@ export class ActionRecorder {
     return faultPoint.victim === 'etcd';
   }
 
-  #hit({ cluster, node }: Watched, { victim, moment }: FaultPoint): void {
+  #hit({ cluster, node }: Watched, { victim, moment, act }: FaultPoint): void {
     const host = cluster.host(node);
-    cluster.log.add('inject', `${victim} of ${node}`);
+    cluster.log.add('inject', `${victim} of ${node}, ${moment} act ${act} (${this.acts[act]!.what})`);
     host.crashOutcome = moment === 'half' ? 'torn' : 'undone';
     if (victim === 'agent') host.killAgent(agentAwayMs);
     else if (victim === 'host') host.powerCut(hostAwayMs);

@@ -4,13 +4,13 @@
  */
 import { type ClusterId, type MemberId, quorum } from '@etcd-agent/etcd';
 import { AgentKnowledge } from './agent-knowledge.js';
+import type { ClusterRecord } from './coordinator-core.js';
 import { type EtcdDisk, type LogEntry, lastOf } from './etcd-disk.js';
 import type { EtcdObserver } from './etcd-model.js';
 import { OperationInvariants } from './operation-invariants.js';
 import type { SimCluster } from './sim-cluster.js';
 import { hasWrittenDecision } from './sim-events.js';
 import type { AgentAction } from './sim-host.js';
-import type { SimRecord } from './sim-record.js';
 
 export interface Breach {
   readonly invariant: `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14 | 15 | 16 | 17 | 18 | 19 | 20 | 21 | 22 | 23}`;
@@ -145,7 +145,7 @@ export class Invariants {
   }
 
   /** Tracks a cluster from the moment the coordinator records it. */
-  #begin({ clusterId, members, underWay }: SimRecord): void {
+  #begin({ clusterId, members, underWay }: ClusterRecord): void {
     if (this.#truths.has(clusterId)) return;
     const truth: ClusterTruth = { members: new Map(), quorumMs: this.#cluster!.clock.nowMs };
     this.#truths.set(clusterId, truth);
@@ -158,8 +158,7 @@ export class Invariants {
 
   /** Whether an acknowledged key must still exist in the current cluster. */
   isKept(key: string): boolean {
-    const { record, beginning } = this.#cluster!.coordinator;
-    return this.#operations!.committedIn.get(key) === record.clusterId || beginning?.store.has(key) === true;
+    return this.#operations!.isKept(key, this.#cluster!.coordinator.record.clusterId);
   }
 
   /**

@@ -3,6 +3,7 @@ import { scenarios } from '../../scenarios/index.js';
 import { scenarioPlants } from './plants.js';
 import { simulatedPairs } from './run-pair.js';
 import type { Job } from './seed-worker.js';
+import type { Sweep } from './step-sweeps.js';
 
 /** One version for each distinct behavior: no learners, learners, and both health checks for member add. */
 const versions = ['3.3.25', '3.4.23', '3.5.16', '3.5.30'];
@@ -20,6 +21,10 @@ export function seedJobs(from: number, count: number, plant?: string, kind = '')
     twice: plant === undefined && (from + index) % repeatedEvery === 0,
     ...(plant === undefined ? {} : { plant }),
   }));
+}
+
+export function sweepJob(sweep: Sweep, plant?: 'entryForgotten'): Job {
+  return { kind: 'sweep', sweep, twice: false, ...(plant && { plant }) };
 }
 
 /** Runs `count` seeds of each modelled pair whose name contains `pattern`. */

@@ -11,14 +11,14 @@ interface MaintenancePlant {
   readonly plant: Plant;
   /** The first breach must be one of these. */
   readonly breaks: readonly Breach['invariant'][];
-  /** The first seed to try. It shows the bug, which saves the runs before it. */
-  readonly from: number;
+  /** A seed that shows the bug. */
+  readonly seed: number;
 }
 
 export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   peerClaimsIgnored: {
     breaks: ['I14', 'I3'],
-    from: 28,
+    seed: 28,
     plant: withFalseObservation((observed) => ({
       ...observed,
       peers: observed.peers.map((peer) =>
@@ -28,7 +28,7 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   },
   memberHealthIgnored: {
     breaks: ['I3'],
-    from: 21,
+    seed: 21,
     plant: seenBy('defragment', (observed) => {
       const { cluster } = observed;
       if (cluster.kind === 'unknown') return observed;
@@ -41,7 +41,7 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   },
   leaderDefragmented: {
     breaks: ['I15'],
-    from: 3,
+    seed: 3,
     plant: withRule('defragment', ({ defragment }) => (observed) => {
       const outcome = defragment!(observed);
       return outcome.kind === 'step' ? { ...outcome, step: { kind: 'defragment' } } : outcome;
@@ -49,7 +49,7 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   },
   leaderGoesFirst: {
     breaks: ['I15'],
-    from: 2,
+    seed: 2,
     plant: seenBy('defragment', (observed) => ({
       ...observed,
       durations: { ...observed.durations, defragDue: Number.POSITIVE_INFINITY },
@@ -62,17 +62,17 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   },
   pauseIgnored: {
     breaks: ['I16'],
-    from: 4,
+    seed: 4,
     plant: withFalseObservation((observed) => ({ ...observed, pause: undefined })),
   },
   windowIgnored: {
     breaks: ['I16'],
-    from: 55,
+    seed: 55,
     plant: withFacts((facts) => ({ ...facts, policy: { ...facts.policy, window: undefined } })),
   },
   smallClusterInterrupted: {
     breaks: ['I16'],
-    from: 115,
+    seed: 115,
     plant: withFacts((facts) => {
       const always = { days: ['mon' as const], from: '00:00', to: '23:59', timeZone: 'UTC' };
       return { ...facts, policy: { ...facts.policy, window: facts.policy.window ?? always } };
@@ -80,7 +80,7 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   },
   policyAssumed: {
     breaks: ['I16'],
-    from: 26,
+    seed: 26,
     plant: withRule('noSpace', ({ noSpace }) => (observed) => {
       const { cluster, maintenance } = observed;
       if (maintenance !== undefined || cluster.kind === 'unknown' || cluster.alarms.length === 0)
@@ -96,12 +96,12 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   },
   retentionIgnored: {
     breaks: ['I17'],
-    from: 9,
+    seed: 9,
     plant: withFacts((facts) => ({ ...facts, policy: { ...facts.policy, emergencyRetention: 1 } })),
   },
   liveKeyDeleted: {
     breaks: ['I17'],
-    from: 90,
+    seed: 90,
     plant: ({ healExecutors }) => ({
       executors: {
         ...healExecutors,
@@ -112,7 +112,7 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   },
   defragmentationTakenForHang: {
     breaks: ['I18'],
-    from: 15,
+    seed: 15,
     plant: seenBy('unhang', (observed) => ({
       ...observed,
       maintenance: undefined,
@@ -121,7 +121,7 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   },
   startedDuringCopy: {
     breaks: ['I18'],
-    from: 39,
+    seed: 39,
     plant: withFalseObservation((observed) =>
       observed.service.kind === 'inactive'
         ? {
@@ -134,12 +134,12 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   },
   attemptsForgotten: {
     breaks: ['I19'],
-    from: 90,
+    seed: 90,
     plant: withFacts((facts) => ({ ...facts, lastDefrag: undefined })),
   },
   neverDisarmed: {
     breaks: ['I6'],
-    from: 62,
+    seed: 62,
     plant: withRule('disarmNoSpace', () => () => ({ kind: 'nothing' })),
   },
 };

@@ -6,11 +6,11 @@
  * - I12: Only data of previous clusters is moved aside for the operation.
  */
 import { quorum } from '@etcd-agent/etcd';
+import type { ClusterRecord } from './coordinator-core.js';
 import type { Command } from './etcd-disk.js';
 import type { SimCluster } from './sim-cluster.js';
 import type { AgentAction } from './sim-host.js';
 import type { SimProcess } from './sim-process.js';
-import type { SimRecord } from './sim-record.js';
 
 /**
  * Deadline for a running agent to stop the etcd of a previous cluster, once it can reach a peer that knows of a newer
@@ -23,7 +23,9 @@ type Breach = (invariant: 'I10' | 'I11' | 'I12', what: string) => void;
 
 export class OperationInvariants {
   /** For each key that a writer put, the cluster that committed it. */
-  readonly committedIn = new Map<string, string>();
+  readonly #committedIn = new Map<string, string>();
+  /** For each restored cluster, whether it must have started with a key. */
+  readonly #inherits = new Map<string, (key: string) => boolean>();
   #firstWriteMs: number | undefined;
   /** Since when each node has continuously been able to learn of a cluster newer than its data. */
   readonly #heard = new Map<string, { readonly sinceMs: number; readonly process: SimProcess }>();
@@ -36,16 +38,29 @@ export class OperationInvariants {
   ) {}
 
   /** Called when the record names a new cluster, or the same cluster in a new operation. */
-  onRecord({ underWay }: SimRecord): void {
+  onRecord({ underWay, clusterId, undoes }: ClusterRecord): void {
     if (underWay === undefined) return;
     this.#begun = true;
     this.#firstWriteMs = undefined;
     this.#heard.clear();
+    if (underWay.kind !== 'restore') return;
+    const { coordinator, snapshots } = this.cluster;
+    // The coordinator chooses the snapshot of an undo, so that snapshot must not define what is expected.
+    this.#inherits.set(clusterId, (key) =>
+      undoes === undefined
+        ? snapshots.get(underWay.snapshot.sha256)!.data.store.has(key)
+        : this.isKept(key, coordinator.operations.get(undoes)!.clusterId),
+    );
+  }
+
+  /** Whether an acknowledged key must exist in this cluster. */
+  isKept(key: string, clusterId: string): boolean {
+    return this.#committedIn.get(key) === clusterId || this.#inherits.get(clusterId)?.(key) === true;
   }
 
   /** `voters` lists the nodes that are currently voters of that cluster. */
   onCommitted(clusterId: string, command: Command, voters: readonly string[]): void {
-    if (command.kind === 'put') this.committedIn.set(command.key, clusterId);
+    if (command.kind === 'put') this.#committedIn.set(command.key, clusterId);
     if (!this.#begun || !isWrite(command)) return;
     const { cluster } = this;
     if (clusterId === cluster.coordinator.record.clusterId) {
@@ -119,7 +134,7 @@ export class OperationInvariants {
 
   /** Whether an operation, rather than a repair, moved this path aside. Such data is never deleted. */
   isOfOperation(path: string): boolean {
-    return this.cluster.coordinator.operations.some((id) => path.includes(`.quarantine-${id}`));
+    return [...this.cluster.coordinator.operations.keys()].some((id) => path.includes(`.quarantine-${id}`));
   }
 
   #hasHeard(node: string): boolean {

@@ -1,81 +1,40 @@
 /**
- * Injects a fault at every step of a cluster restore and of its undo. An agent is killed or its host loses power
- * before, during and after every file change and every start and stop of etcd. The coordinator is killed when it sends
- * a call, receives a response or writes its record. The resumed operation must complete without data loss.
+ * Interrupts the coordinator's real commands at every step. The coordinator is killed after each write to its state and
+ * each request that changes a node. An agent is killed after each file change and each start and stop of etcd. The
+ * resumed command must complete the requested change without data loss.
  */
+import { describe, it } from 'vitest';
+import { expectNoFailures } from './expect-none.js';
+import { sweepJob } from './jobs.js';
+import type { Operation } from './run-operation.js';
 
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { rotatingSample } from '../../support/rotation.js';
-import { type FaultPoint, faultPointsOf } from './fault-points.js';
-import { type Operation, type OperationFault, type OperationVerdict, runOperation } from './run-operation.js';
-
-interface OperationCase extends Operation {
-  /** Injects only every nth fault. Greater than 1 if another run has the same steps and gets every fault. */
-  readonly stride: number;
+function sweep(victim: 'host' | 'coordinator', kind: Operation['kind'], version: string, stride = 1) {
+  const flavour = version === '3.3.25' ? 'process' : 'systemd';
+  return sweepJob({ victim, operation: { kind, version, flavour }, stride });
 }
 
-const operations: readonly OperationCase[] = [
-  { kind: 'restore', version: '3.5.30', flavour: 'systemd', stride: 1 },
-  { kind: 'restore', version: '3.3.25', flavour: 'process', stride: 12 },
-  { kind: 'undo', version: '3.4.23', flavour: 'systemd', stride: 6 },
-];
-/**
- * The agent is killed after every step. Power losses and faults before a step have similar effects, so only every nth
- * is injected.
- */
-const similarFaultStride = 6;
+describe('an operation resumes and completes after a fault at any step', { timeout: 40 * 60_000 }, () => {
+  it('a restore and its undo, if the coordinator or an agent is killed', async () => {
+    await expectNoFailures([
+      sweep('coordinator', 'restore', '3.5.30'),
+      // On etcd 3.4.23, an undo moves the data back. On 3.5, it is a second restore.
+      sweep('coordinator', 'undo', '3.4.23'),
+      sweep('coordinator', 'undo', '3.5.30', 4),
+      sweep('host', 'restore', '3.5.30'),
+      sweep('host', 'restore', '3.3.25', 12),
+      sweep('host', 'undo', '3.4.23', 6),
+    ]);
+  });
 
-/** The number of log lines printed for a failure. */
-const logLinesMax = 80;
-/** One failure to debug, and a second for comparison. */
-const failuresMax = 2;
-
-const { stackTraceLimit } = Error;
-beforeAll(() => {
-  // The code under test creates and discards thousands of errors.
-  Error.stackTraceLimit = 0;
+  it('a change of settings, address, members or version, if the coordinator is killed', async () => {
+    await expectNoFailures([
+      sweep('coordinator', 'settings', '3.5.30'),
+      sweep('coordinator', 'move', '3.5.30'),
+      // A replacement includes every step of adding a node.
+      sweep('coordinator', 'replace', '3.5.30'),
+      sweep('coordinator', 'add', '3.3.25', 12),
+      sweep('coordinator', 'remove', '3.5.30'),
+      sweep('coordinator', 'upgrade', '3.4.23'),
+    ]);
+  });
 });
-afterAll(() => {
-  Error.stackTraceLimit = stackTraceLimit;
-});
-
-describe('an operation resumes and completes after a fault at any step', () => {
-  it.each(operations.map((each) => [`${each.kind}, etcd ${each.version}`, each] as const))(
-    '%s',
-    async (_, each) => {
-      const undisturbed = await runOperation(each);
-      expect(undisturbed.breaches).toEqual([]);
-      const faultPoints = operationFaultsOf(undisturbed);
-      const failed: string[] = [];
-      for (const faultPoint of rotatingSample(faultPoints, each.stride)) {
-        const { breaches, log } = await runOperation(each, faultPoint);
-        const what =
-          faultPoint.victim === 'coordinator'
-            ? undisturbed.commandSteps[faultPoint.step]
-            : undisturbed.steps[faultPoint.act]?.what;
-        if (breaches.length > 0)
-          failed.push(
-            `${JSON.stringify(faultPoint)} (${what}):\n${breaches.map((breach) => JSON.stringify(breach)).join('\n')}\n${log.trimEnd().split('\n').slice(-logLinesMax).join('\n')}`,
-          );
-        if (failed.length === failuresMax) break;
-      }
-      expect(failed, failed.join('\n')).toEqual([]);
-    },
-  );
-});
-
-function operationFaultsOf({ steps, commandSteps }: OperationVerdict): OperationFault[] {
-  const hostFaults = faultPointsOf(steps).filter(({ victim }) => victim !== 'etcd');
-  const isFirst = ({ victim, moment }: FaultPoint) => victim === 'agent' && moment !== 'before';
-  return [
-    ...hostFaults.filter(isFirst),
-    ...rotatingSample(
-      hostFaults.filter((hostFault) => !isFirst(hostFault)),
-      similarFaultStride,
-    ),
-    // All nodes receive the same calls, so one node is enough.
-    ...commandSteps.flatMap((what, step) =>
-      /etcd0$/.test(what) || what.startsWith('record') ? [{ victim: 'coordinator' as const, step }] : [],
-    ),
-  ];
-}

@@ -188,6 +188,17 @@ export const scenarioPlants: Readonly<Record<string, ScenarioPlant>> = {
   },
 };
 
+/** A bug that only an interrupted repair reveals: the agent ignores a member entry that is not in its journal yet. */
+export const entryForgotten: Plant = (core) => ({
+  plan: (observed) => {
+    const { cluster, journal, me } = observed;
+    if (cluster.kind === 'unknown' || journal === undefined || journal.newId !== undefined)
+      return core.planHeal(observed);
+    const members = cluster.members.filter(({ node, started }) => started || node !== me.node);
+    return core.planHeal({ ...observed, cluster: { ...cluster, members } });
+  },
+});
+
 type Rules = AgentCore['healRules'];
 
 export function withRule(name: string, replaced: (rules: Rules) => Rules[string]): Plant {

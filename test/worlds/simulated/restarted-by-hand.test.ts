@@ -1,9 +1,12 @@
 /** The coordinator restarts a member, and an operator stops it manually a moment later. */
-import { expect, test } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import { SimChance } from './chance.js';
+import { restoreRealPorts } from './coordinator-ports.js';
 import { Invariants } from './invariants.js';
 import { SimCluster } from './sim-cluster.js';
 import { SimFaults } from './sim-faults.js';
+
+afterEach(restoreRealPorts);
 
 test.each([300, 600, 900, 1_200])(
   'a member stopped manually %d ms after a rolling restart is started again, not replaced',

@@ -1,23 +1,37 @@
-/** Runs one cluster restore or undo with at most one injected fault, and checks the same invariants as a seed. */
+/** Runs one coordinator operation with at most one injected fault, and checks the same invariants as a seed. */
 
+import { isDeepStrictEqual } from 'node:util';
+import { readCertificate } from '@etcd-agent/pki';
 import { SimChance } from './chance.js';
 import type { EtcdDisk } from './etcd-disk.js';
 import { ActionRecorder, type FaultPoint, type RepairAction } from './fault-points.js';
 import { Invariants } from './invariants.js';
 import { type Verdict, verifyAcknowledgedWrites } from './run-seed.js';
 import { type ClusterOptions, SimCluster } from './sim-cluster.js';
+import type { SimOperator } from './sim-operator.js';
 import { SimWriters } from './sim-writers.js';
 
+const targetNode = 'etcd1';
+const upgradedVersion = '3.5.30';
+
+const operations = {
+  restore: (operator) => operator.restore([]),
+  undo: (operator) => operator.undo([]),
+  settings: (operator) => operator.changeSettings(),
+  move: (operator) => operator.move(targetNode),
+  add: (operator) => operator.add('etcd3'),
+  replace: (operator) => operator.add('etcd3', [targetNode]),
+  remove: (operator) => operator.remove(targetNode),
+  upgrade: (operator) => operator.upgrade(upgradedVersion),
+} satisfies Record<string, (operator: SimOperator) => Promise<void>>;
+
 export interface Operation {
-  readonly kind: 'restore' | 'undo';
+  readonly kind: keyof typeof operations;
   readonly version: string;
   readonly flavour: ClusterOptions['flavour'];
 }
 
-/**
- * A fault at an action of one host, or at a coordinator step: sending a call, receiving a response or writing the
- * record.
- */
+/** A fault at an action of one host, or a kill of the coordinator after one of its steps. */
 export type OperationFault = FaultPoint | { readonly victim: 'coordinator'; readonly step: number };
 
 export interface OperationVerdict extends Verdict {
@@ -26,7 +40,6 @@ export interface OperationVerdict extends Verdict {
   readonly commandSteps: readonly string[];
 }
 
-const targetNode = 'etcd1';
 const watchMs = 1_000;
 const warmUpMs = 2_500;
 const operationMsMax = 120_000;
@@ -56,9 +69,9 @@ export async function runOperation(
       keep();
     },
   });
-  const { clock, coordinator } = cluster;
+  const { clock, coordinator, operator } = cluster;
   const { disk } = cluster.host(targetNode);
-  coordinator.againMs = awayMs;
+  operator.againMs = awayMs;
   invariants.watch(cluster);
   const writers = new SimWriters(cluster);
   await clock.runUntil(clock.nowMs + warmUpMs);
@@ -66,9 +79,8 @@ export async function runOperation(
     const there = disk.member(cluster.dataDir);
     if (there !== undefined) held.add(there);
   };
-  const whole = { without: [], from: undefined };
   if (kind === 'undo') {
-    await cluster.settle(coordinator.restore(whole), operationMsMax);
+    await cluster.settle(operator.restore([]), operationMsMax);
     await clock.runUntil(clock.nowMs + warmUpMs);
   }
 
@@ -84,16 +96,17 @@ export async function runOperation(
       return;
     isInjected = true;
     cluster.log.add('inject', `coordinator at ${what}`);
-    coordinator.kill(awayMs);
+    operator.interrupt(awayMs);
   };
   watch.begin(cluster, targetNode);
-  const work = kind === 'undo' ? coordinator.undo([]) : coordinator.restore(whole);
+  const work = operations[kind](operator);
   await cluster.settle(work, operationMsMax).catch((error: Error) => invariants.note('I6', error.message));
   watch.end();
   if (!(await cluster.becomesHealthy(healMsMax)))
     invariants.note('I6', `not healed within ${healMsMax} ms: ${await cluster.healthProblem()}`);
   await verifyAcknowledgedWrites(cluster, writers, invariants);
   writers.end();
+  for (const problem of await unfinishedWork(cluster, kind)) invariants.note('I6', problem);
 
   keep();
   const there = new Set(disk.members().map((member) => member.disk));
@@ -111,4 +124,36 @@ export async function runOperation(
     steps: watch.acts,
     commandSteps,
   };
+}
+
+/** Compares the cluster with the operator's request, because a cluster on which nothing was done is healthy too. */
+async function unfinishedWork(cluster: SimCluster, kind: Operation['kind']): Promise<string[]> {
+  const { coordinator, operator, options } = cluster;
+  const problems: string[] = [];
+  const expect = (what: string, actual: unknown, expected: unknown) => {
+    if (!isDeepStrictEqual(actual, expected))
+      problems.push(`${what}: ${JSON.stringify(actual)} instead of ${JSON.stringify(expected)}`);
+  };
+  const version = kind === 'upgrade' ? upgradedVersion : options.version;
+  const { members, etcdVersion, replaces, rollout = [], moving = [], leaving = [] } = coordinator.record;
+  const peerURLs = [...operator.addresses.values()].map((address) => `https://${address}:2380`).sort();
+  expect('members', (await cluster.members())?.flatMap((member) => member.peerURLs).sort(), peerURLs);
+  expect('recorded members', members.flatMap((member) => member.peerURLs).sort(), peerURLs);
+  expect('recorded version', etcdVersion, version);
+  expect('recorded as pending', [...replaces, ...rollout, ...moving, ...leaving], []);
+  expect('restores and undos', coordinator.operations.size, ['restore', 'undo'].indexOf(kind) + 1);
+  const departed = [...cluster.hosts.keys()].filter((node) => !operator.addresses.has(node));
+  const serials = departed.map(
+    (node) => readCertificate(cluster.pki.nodes.get(node)!.etcd.certificate).serial,
+  );
+  for (const node of cluster.nodes) {
+    const host = cluster.host(node);
+    const { etcd, pendingRestart } = await cluster.settle(host.answer('node.observe', {}), healMsMax);
+    expect(`version of ${node}`, etcd.kind === 'answering' && etcd.version, version);
+    expect(`heartbeat of ${node}`, host.spec()?.etcd.heartbeatInterval, operator.heartbeatInterval);
+    expect(`settings that await a restart of ${node}`, pendingRestart?.settings, []);
+    const accepted = serials.filter((serial) => !host.revoked.etcd.has(serial));
+    expect(`certificates of removed nodes that ${node} accepts`, accepted.length, 0);
+  }
+  return problems;
 }

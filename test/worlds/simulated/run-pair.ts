@@ -1,5 +1,5 @@
 /**
- * Runs one pair of test/worlds/pairs/tables.ts on a simulated cluster. The simulator has no CLI, so it checks the
+ * Runs one pair of test/worlds/pairs/tables.ts on a simulated cluster. The simulator has no `status`, so it checks the
  * agents and the resumption of commands, but not the printed advice. The seed chooses the etcd version, the service
  * manager and the timing.
  */
@@ -79,7 +79,7 @@ const missingParts: Readonly<Record<MissingPartName, Inject | string>> = {
   },
   'host-dead': ({ on: [host] }) => host!.powerCut(outageMs),
   'host-lost': 'no member remove without every agent',
-  'stale-state': 'no state directory',
+  'stale-state': 'no state import',
 };
 
 export const simulatedPairs: readonly Pair[] = pairs.filter(
@@ -105,7 +105,7 @@ export async function runPair(name: string, seed: number): Promise<Verdict> {
   const { clock, log } = cluster;
   log.add('seed', `${name} ${seed}: etcd ${version}, ${flavour}`);
   invariants.watch(cluster);
-  cluster.coordinator.againMs = operatorMs;
+  cluster.operator.againMs = operatorMs;
   const faults = await SimFaults.of(cluster);
   const writers = new SimWriters(cluster);
   await clock.runUntil(clock.nowMs + chance.between(15_000, 20_000));
@@ -159,7 +159,7 @@ async function interrupt(
   coordinator.onStep = (what) => {
     if (isKilled || !what.startsWith(step)) return;
     isKilled = true;
-    coordinator.kill(operatorMs);
+    cluster.operator.interrupt(operatorMs);
   };
   await faults.make({ kind });
   await until(cluster, `the command does not reach ${step}`, () => isKilled);

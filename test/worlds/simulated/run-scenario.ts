@@ -46,12 +46,13 @@ export async function runScenario(
   const replacedNode =
     ends.kind === 'healed' && ends.withNewId !== undefined ? faults.nodesOf(ends.withNewId)[0]! : undefined;
   const previousId = replacedNode === undefined ? undefined : memberOf(replacedNode);
-  const startMs = clock.nowMs;
+  let startMs = clock.nowMs;
   for (const { atMs, fault } of scenario.faults) {
     await clock.runUntil(startMs + atMs);
     if (invariants.breaches.length > 0) break;
     invariants.observe();
     await faults.make(fault);
+    if (fault.kind === 'restore') startMs += await preparationMs(cluster);
   }
   if (invariants.breaches.length === 0) await clock.runUntilDone(() => faults.quiet, clock.nowMs + 300_000);
   if (invariants.breaches.length === 0) await ending();
@@ -95,4 +96,11 @@ export async function runScenario(
       }
     }
   }
+}
+
+/** Waits while a restore inspects the nodes and sends its snapshot, so that later faults hit the restore itself. */
+async function preparationMs({ clock, coordinator }: SimCluster): Promise<number> {
+  const startMs = clock.nowMs;
+  await clock.runUntilDone(() => coordinator.record.underWay !== undefined, startMs + waitMs);
+  return clock.nowMs - startMs;
 }

@@ -43,7 +43,7 @@ export function operatedIn(seed: string): Operated | undefined {
 /** `planted` replaces parts of the product with a planted bug. */
 export async function runSeed(
   seed: string,
-  planted: Pick<ClusterOptions, 'parts' | 'engine'> = {},
+  planted: Pick<ClusterOptions, 'parts' | 'editRecord'> = {},
 ): Promise<Verdict> {
   const chance = new SimChance(seed);
   const schedule = scheduleOf(chance.stream('schedule'), operatedIn(seed));

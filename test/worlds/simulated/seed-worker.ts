@@ -5,7 +5,7 @@
 import { scenarios } from '../../scenarios/index.js';
 import { changePlants, type Planted } from './change-plants.js';
 import { maintenancePlants } from './maintenance-plants.js';
-import { plants, scenarioPlants } from './plants.js';
+import { entryForgotten, plants, scenarioPlants } from './plants.js';
 import { runMaintenance } from './run-maintenance.js';
 import { runPair } from './run-pair.js';
 import { runScenario } from './run-scenario.js';
@@ -13,9 +13,16 @@ import { maintenanceSeed, runSeed, slownessSeed, type Verdict } from './run-seed
 import { runSlowness } from './run-slowness.js';
 import type { ServiceFlavour } from './sim-services.js';
 import { slownessPlants } from './slowness-plants.js';
+import { runSweep, type Sweep } from './step-sweeps.js';
 
 /** If `twice` is set, a second run must produce the same log. */
 export type Job =
+  | {
+      readonly kind: 'sweep';
+      readonly sweep: Sweep;
+      readonly plant?: 'entryForgotten';
+      readonly twice: false;
+    }
   | { readonly kind: 'seed'; readonly seed: string; readonly plant?: string; readonly twice: boolean }
   | {
       readonly kind: 'pair';
@@ -106,6 +113,7 @@ async function runOnce(job: Job): Promise<JobResult> {
 }
 
 function once(job: Job): Promise<Verdict> {
+  if (job.kind === 'sweep') return runSweep(job.sweep, job.plant && entryForgotten);
   if (job.kind === 'pair') return runPair(job.name, job.seed);
   if (job.kind === 'seed' && job.seed.startsWith(slownessSeed))
     return runSlowness(job.seed, plantedIn(job.plant ?? ''));

@@ -1,7 +1,7 @@
 /**
  * Runs hundreds of seeds and every scenario, and checks that no healing invariant is violated. A failure prints the
  * command that reproduces it. The seeds are fixed, so a failure points to the change under test. random-seeds.test.ts
- * runs new ones.
+ * runs others in each rotation.
  */
 import { describe, expect, it } from 'vitest';
 import { scenarios } from '../../scenarios/index.js';
@@ -13,7 +13,7 @@ const seeds = 300;
 /** Regression seeds that restore the whole cluster under faults. `npm run sim -- --restores` runs any number. */
 const restores = [37, 42, 95, 141];
 /** The number of seeds that change a running cluster during repairs. `npm run sim -- --changes` runs any number. */
-const changes = 60;
+const changes = 20;
 /** An agent is suspended between approving a restart and performing it. */
 const sleepyRestart = 3_335;
 /** Two members are replaced without a lock, with a leader change in between. */

@@ -12,23 +12,18 @@ import {
 import { type AgentCore, agentCore, type HealParts } from './agent-core.js';
 import type { SimChance } from './chance.js';
 import { SimClock } from './clock.js';
-import { type RollingCore, rolling } from './coordinator-core.js';
+import { type ClusterRecord, type CoordinatorCore, coordinatorCore } from './coordinator-core.js';
 import type { SimAdmin } from './etcd-admin.js';
 import { EtcdModel, type EtcdObserver } from './etcd-model.js';
 import { SimNetwork } from './network.js';
 import { SimCoordinator } from './sim-coordinator.js';
 import { type AgentAction, SimHost } from './sim-host.js';
-import {
-  addressOf,
-  type NodeIdentity,
-  nodeAddress,
-  nodeAtAddress,
-  nodeIdentities,
-  nodeName,
-} from './sim-identities.js';
+import { addressOf, nodeAddress, nodeAtAddress, nodeName, type SimPki, simPki } from './sim-identities.js';
 import { SimLog } from './sim-log.js';
+import { SimOperator } from './sim-operator.js';
 import type { ServiceFlavour } from './sim-services.js';
 import type { SimSlowDisks } from './sim-slow-disks.js';
+import { SimSnapshots } from './sim-snapshots.js';
 
 export interface ClusterOptions {
   readonly chance: SimChance;
@@ -44,14 +39,15 @@ export interface ClusterOptions {
   readonly slowDisks?: SimSlowDisks;
   readonly observer: EtcdObserver;
   readonly parts?: (core: AgentCore) => Partial<HealParts>;
-  /** Replaces parts of the coordinator's engine with a planted bug. */
-  readonly engine?: (engine: RollingCore) => Partial<RollingCore>;
+  /** Plants a bug in every record that the coordinator saves. */
+  readonly editRecord?: (record: ClusterRecord) => ClusterRecord;
   readonly onAction: (node: string, action: AgentAction) => void;
 }
 
 /** The host of the clients and the operator. It is outside the cluster and can reach every node. */
 const outsideHost = 'operator';
 const dataDir = '/var/lib/etcd/default.etcd';
+const agentStartMs = 500;
 const adminMs = 1_000;
 
 export class SimCluster {
@@ -64,16 +60,18 @@ export class SimCluster {
   /** Peer URLs that an operator is currently adding. The invariants cover only members that agents add. */
   readonly byHand = new Set<string>();
 
+  readonly snapshots = new SimSnapshots();
   readonly coordinator: SimCoordinator;
+  readonly operator: SimOperator;
   readonly #nodes = new Map<string, string>();
 
   private constructor(
     readonly options: ClusterOptions,
-    /** The coordinator's current spec for each node. */
+    /** The latest spec that each node of the topology has accepted. */
     readonly specs: Map<string, MemberSpec>,
     private readonly core: AgentCore,
-    readonly engine: RollingCore,
-    private readonly identities: ReadonlyMap<string, NodeIdentity>,
+    readonly commands: CoordinatorCore,
+    readonly pki: SimPki,
   ) {
     const { chance, version } = options;
     this.clock = new SimClock();
@@ -90,19 +88,13 @@ export class SimCluster {
     });
     const [first] = specs.values();
     this.coordinator = new SimCoordinator(this, chance.stream('coordinator'), first!);
+    this.operator = new SimOperator(this, chance.stream('operator'), first!);
   }
 
   /** Returns a bootstrapped, healthy cluster with an agent on every host. */
   static async start(options: ClusterOptions): Promise<SimCluster> {
     const core = await agentCore();
-    const engine = await rolling();
-    const cluster = new SimCluster(
-      options,
-      specsOf(options),
-      core,
-      { ...engine, ...options.engine?.(engine) },
-      await nodeIdentities(),
-    );
+    const cluster = new SimCluster(options, specsOf(options), core, await coordinatorCore(), await simPki());
     for (const [node, spec] of cluster.specs)
       await cluster.settle(cluster.#newHost(node).bootstrap(spec), 30_000);
     for (const host of cluster.hosts.values()) host.startAgent();
@@ -116,30 +108,47 @@ export class SimCluster {
       ...{ node, core, clock, network, etcd, log },
       address: addressOf(node),
       chance: options.chance.stream(node),
-      identity: this.identities.get(node)!,
+      identity: this.pki.nodes.get(node)!,
       version: options.version,
       flavour: options.flavour,
       parts: { ...core.healParts, ...options.parts?.(core) },
       listening: (peer) => this.hosts.get(peer)?.listening() ?? 'refused',
-      snapshot: (sha256) => this.coordinator.snapshot(sha256),
+      snapshots: this.snapshots,
+      onSpec: (spec) => {
+        if (this.coordinator.record.members.some(({ name }) => name === node)) this.specs.set(node, spec);
+      },
       slowDisks: options.slowDisks,
       onAction: options.onAction,
     });
     this.hosts.set(node, host);
+    this.coordinator.enrol(node);
     return host;
   }
 
-  /** Creates and enrolls a host and gives it its spec. Does nothing if the host exists. */
+  /** Creates and enrolls a host. Its agent then waits for a spec. */
   async addHost(node: string): Promise<void> {
-    if (this.hosts.has(node)) return;
     const host = this.#newHost(node);
     host.installEtcdVersion(this.host(this.nodes[0]!).program);
-    await host.reinstall(this.specs.get(node)!, 0);
+    const { clock } = await host.enrol();
+    host.startAgent();
+    await clock.sleep(agentStartMs);
   }
 
-  /** The nodes that have a host. A new node appears in the topology before its host exists. */
+  /** Logs an error of a command or its handler, and returns the text. A programming error fails the run. */
+  onCommandError(source: string, error: unknown): string {
+    const where = error instanceof this.commands.Failure ? (error.parts.where ?? []) : [];
+    const text = [(error as Error).message, ...where].join('; ');
+    this.log.add('operator', `${source} failed: ${text}`);
+    if (error instanceof TypeError || error instanceof RangeError)
+      this.clock.after(0, () => {
+        throw error;
+      });
+    return text;
+  }
+
+  /** The nodes that have a spec. A new node appears in the topology before that. */
   get nodes(): readonly string[] {
-    return [...this.specs.keys()].filter((node) => this.hosts.has(node));
+    return [...this.specs.keys()];
   }
 
   host(node: string): SimHost {
@@ -240,7 +249,7 @@ export class SimCluster {
       const running = this.etcd.running().find(({ node }) => node === host.node);
       if (running === undefined || running.disk !== host.disk.member(dataDir))
         return `${host.node} no longer has the data that its etcd has open`;
-      if (this.coordinator.isChanging) return 'a cluster change is still in progress';
+      if (this.operator.isChanging) return 'a cluster change is still in progress';
       const { generation, clusterId, underWay } = this.coordinator.record;
       if (running.disk?.clusterId !== clusterId) return `etcd of ${host.node} belongs to a previous cluster`;
       if (underWay !== undefined) return `${underWay.kind} is still in progress`;

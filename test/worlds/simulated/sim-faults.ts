@@ -8,7 +8,6 @@ import type { AgentHost } from './agent-core.js';
 import { epochMs } from './clock.js';
 import { type AlarmType, cloneDisk, corruptSilently, damages } from './etcd-disk.js';
 import { addForNobody, makeRoom, repairByHand } from './operator.js';
-import { add, changeSettings, type LiveChange, move, replace, upgradeTo } from './sim-changes.js';
 import type { SimCluster } from './sim-cluster.js';
 import type { DiskCopy } from './sim-disk.js';
 import { addressOf, nodeName } from './sim-identities.js';
@@ -127,10 +126,6 @@ export class SimFaults {
   #newNode(): string {
     this.#added += 1;
     return nodeName(this.#first + this.#added - 1);
-  }
-
-  #change(change: LiveChange): void {
-    this.#inBackground(this.cluster.coordinator.change(change));
   }
 
   readonly #makers: Makers = {
@@ -273,26 +268,16 @@ export class SimFaults {
         this.#ask(node, (memory) => ({ ...memory, pause: { until, reason: 'maintenance', by: 'operator' } }));
       }),
     restore: ({ without = [], from }) =>
-      this.#inBackground(
-        this.cluster.coordinator.restore({
-          without: this.#nodes(without),
-          from: from === undefined ? undefined : this.nodesOf(from)[0],
-        }),
-      ),
-    undoRestore: ({ without = [] }) =>
-      this.#inBackground(this.cluster.coordinator.undo(this.#nodes(without))),
-    resumeRestore: () => this.#inBackground(this.cluster.coordinator.resume()),
-    changeSettings: () =>
-      this.#change(changeSettings(this.cluster.coordinator.record.heartbeatInterval + 10)),
+      this.#inBackground(this.cluster.operator.restore(this.#nodes(without), from && this.nodesOf(from)[0])),
+    undoRestore: ({ without = [] }) => this.#inBackground(this.cluster.operator.undo(this.#nodes(without))),
+    resumeRestore: () => this.#inBackground(this.cluster.operator.resume()),
+    changeSettings: () => this.#inBackground(this.cluster.operator.changeSettings()),
     exchangeEtcd: ({ on, to }) => this.#each(on, (node) => this.#host(node).installEtcdVersion(to)),
-    upgrade: ({ to }) => {
-      for (const node of this.cluster.nodes) this.#host(node).installEtcdVersion(to);
-      this.#change(upgradeTo(to));
-    },
-    moveNode: ({ on }) => this.#each(on, (node) => this.#change(move(node))),
-    addNode: () => this.#change(add(this.#newNode())),
-    replaceNode: ({ on }) => this.#each(on, (node) => this.#change(replace(node, this.#newNode()))),
-    killCoordinator: ({ forMs }) => this.cluster.coordinator.kill(forMs),
+    upgrade: ({ to }) => this.#inBackground(this.cluster.operator.upgrade(to)),
+    moveNode: ({ on }) => this.#each(on, (node) => this.#inBackground(this.cluster.operator.move(node))),
+    addNode: () => this.#inBackground(this.cluster.operator.add(this.#newNode())),
+    replaceNode: ({ on }) => this.#inBackground(this.cluster.operator.add(this.#newNode(), this.nodesOf(on))),
+    killCoordinator: ({ forMs }) => this.cluster.operator.interrupt(forMs),
     resume: ({ on }) =>
       this.#each(on, (node) => {
         this.#ask(node, ({ pause: _, ...memory }) => memory);

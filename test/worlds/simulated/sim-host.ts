@@ -15,7 +15,6 @@ import type {
 import type { SimChance } from './chance.js';
 import { epochMs, type SimClock } from './clock.js';
 import type { SimAdmin } from './etcd-admin.js';
-import type { EtcdSnapshot } from './etcd-disk.js';
 import type { EtcdModel } from './etcd-model.js';
 import { restoredDisk } from './etcd-restore.js';
 import type { SimNetwork } from './network.js';
@@ -25,10 +24,12 @@ import { type CrashOutcome, type FileChange, simFiles } from './sim-files.js';
 import type { NodeIdentity } from './sim-identities.js';
 import type { SimLog } from './sim-log.js';
 import { type MachineState, simMachine } from './sim-machine.js';
+import { modelledMethods, realMethods } from './sim-methods.js';
 import { type Listening, simPeers } from './sim-peers.js';
 import { SimProcess } from './sim-process.js';
 import { type ServiceFlavour, SimService } from './sim-services.js';
 import type { SimSlowDisks } from './sim-slow-disks.js';
+import type { SimSnapshot, SimSnapshots } from './sim-snapshots.js';
 
 /**
  * An agent action, reported just before it takes effect. If the agent is killed at that moment, the action does not
@@ -67,8 +68,8 @@ export interface HostEnvironment {
   readonly flavour: ServiceFlavour;
   readonly slowDisks: SimSlowDisks | undefined;
   readonly listening: (node: string) => Listening | 'refused' | 'noPower';
-  /** Looks up a snapshot by its SHA-256. Every host has every snapshot. */
-  readonly snapshot: (sha256: string) => EtcdSnapshot | undefined;
+  readonly snapshots: SimSnapshots;
+  readonly onSpec: (spec: MemberSpec) => void;
   readonly onAction: (node: string, action: AgentAction) => void;
 }
 
@@ -97,6 +98,10 @@ export class SimHost {
   readonly config: AgentHost['config'];
   readonly paths: AgentHost['paths'];
   readonly identity: StoredIdentity;
+  /** The checksums of the snapshots that the agent stores. */
+  readonly snapshots = new Set<string>();
+  /** The serial numbers in the agent's revocation lists. */
+  readonly revoked = { etcd: new Set<string>(), peer: new Set<string>() };
   powered = true;
   /** While set, the agent does not start, as with an invalid agent.yaml. */
   isAgentBroken = false;
@@ -107,7 +112,7 @@ export class SimHost {
   /** Incremented to invalidate a scheduled agent start. */
   #epoch = 0;
 
-  constructor(private readonly outside: HostEnvironment) {
+  constructor(readonly outside: HostEnvironment) {
     const { node, address, core, chance, clock, etcd, identity } = outside;
     this.config = core.configSchema.parse({ etcdUser: '', serviceManager: outside.flavour });
     this.paths = core.pathsOf(this.config);
@@ -205,13 +210,16 @@ export class SimHost {
     return (this.#agent?.ordered ?? 0) > 0;
   }
 
-  /** Handles a coordinator call with the real agent code. */
+  /** Handles a coordinator call; see sim-methods.ts. */
   async answer<M extends keyof AgentMethods>(
     method: M,
     params: Params<AgentMethods, M>,
   ): Promise<ResultOf<AgentMethods, M>> {
     const agent = this.#agent;
     if (agent?.reconciler === undefined) throw new Error('the agent is not listening yet');
+    const model = modelledMethods[method];
+    if (model !== undefined) return model(params as never, this) as Promise<ResultOf<AgentMethods, M>>;
+    if (!realMethods.has(method)) throw new RangeError(`${method} is missing from sim-methods.ts`);
     const { host, reconciler } = agent;
     // Only the parts of the context that an operation's methods use.
     const context = {
@@ -221,15 +229,13 @@ export class SimHost {
       self: { node: this.node, version: 'simulated', startedAt: host.clock.now() },
       caller: { name: 'operator', role: 'coordinator' },
       snapshots: { restore: (sha256: string, order: DataDirRequest) => this.#restore(host, sha256, order) },
-      onSpec: () => reconciler.healer.wake(),
+      preflight: { end: async () => {} },
+      onSpec: (spec: MemberSpec) => {
+        this.outside.onSpec(spec);
+        reconciler.healer.wake();
+      },
       onFirstStart: () => undefined,
     } as unknown as CallContext;
-    // Callers need only these fields, and the real handler would inspect the machine that runs the tests.
-    if (method === 'node.observe')
-      return {
-        pendingRestart: await this.#pending(host),
-        waiting: await reconciler.trial.waiting(),
-      } as unknown as ResultOf<AgentMethods, M>;
     const handle = this.outside.core.handlers[method] as (
       params: Params<AgentMethods, M>,
       context: CallContext,
@@ -244,17 +250,23 @@ export class SimHost {
     }
   }
 
-  async #pending(host: AgentHost) {
-    const spec = await host.store.spec();
-    return spec && this.outside.core.pendingRestart(host, spec);
+  snapshot(sha256: string): SimSnapshot {
+    if (!this.snapshots.has(sha256)) throw new Error(`there is no snapshot ${sha256}`);
+    return this.outside.snapshots.get(sha256)!;
+  }
+
+  /** Stores the agent's identity, and returns the temporary agent process that did so. */
+  async enrol(): Promise<AgentHost> {
+    const host = this.#hostFor(new SimProcess(`${this.node}/installer`));
+    await host.store.prepare();
+    await host.store.saveIdentity(this.identity);
+    return host;
   }
 
   /** Applies a spec and starts etcd as a bootstrap does, using a temporary agent process. */
   async bootstrap(spec: MemberSpec): Promise<void> {
     const { core } = this.outside;
-    const host = this.#hostFor(new SimProcess(`${this.node}/bootstrap`));
-    await host.store.prepare();
-    await host.store.saveIdentity(this.identity);
+    const host = await this.enrol();
     await core.applySpec(host, this.identity, spec);
     await core.startEtcd(host, spec.cluster.bootstrapId);
   }
@@ -267,9 +279,7 @@ export class SimHost {
     this.powerCut(forMs);
     for (const name of ['var', 'etc', 'run']) this.disk.unlink(`/${name}`);
     this.#install();
-    const host = this.#hostFor(new SimProcess(`${this.node}/installer`));
-    await host.store.prepare();
-    await host.store.saveIdentity(this.identity);
+    const host = await this.enrol();
     await this.outside.core.applySpec(host, this.identity, spec);
     await host.services.disable();
   }
@@ -343,8 +353,7 @@ export class SimHost {
 
   /** Like the real agent, restores into a temporary directory and renames it when it is complete. */
   async #restore({ files, clock }: AgentHost, sha256: string, order: DataDirRequest): Promise<void> {
-    const snapshot = this.outside.snapshot(sha256);
-    if (snapshot === undefined) throw new Error(`there is no snapshot ${sha256}`);
+    const snapshot = this.snapshot(sha256).data;
     const part = `${order.dataDir}.part`;
     await files.removeTree(part);
     // Only this directory exists until the restore tool finishes.

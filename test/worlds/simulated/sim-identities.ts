@@ -2,7 +2,24 @@
  * Real certificates for simulated nodes, because production code reads and verifies them. They are generated once per
  * process and differ between processes, so they must not appear in a run's log.
  */
-import { createAuthority, createRequest, generateKey, issue, readRequest } from '@etcd-agent/pki';
+import {
+  type Authority,
+  certificateSha256,
+  createAuthority,
+  createRequest,
+  generateKey,
+  issue,
+  readRequest,
+} from '@etcd-agent/pki';
+import type { CoordinatorCore } from './coordinator-core.js';
+
+export interface SimPki {
+  readonly nodes: ReadonlyMap<string, NodeIdentity>;
+  /** The CAs and the coordinator's own credentials, by their paths in the state directory. */
+  readonly stateFiles: Readonly<Record<string, string>>;
+  /** Answers a node's request with the certificate that the node already has. */
+  readonly signer: CoordinatorCore['localSigner'];
+}
 
 export interface NodeIdentity {
   readonly agentCa: string;
@@ -15,13 +32,18 @@ export interface NodeIdentity {
 
 interface Leaf {
   readonly certificate: string;
+  readonly sha256: string;
   readonly key: string;
+  readonly request: string;
+  readonly requested: Awaited<ReturnType<typeof readRequest>>;
 }
 
 /** The largest cluster plus two added nodes. */
 const nodesMax = 7;
 /** Earlier than any simulated time. */
 const issuedAt = new Date('2026-01-01T00:00:00Z');
+/** The coordinator checks its certificates against the real date. */
+const expiry = '438000h';
 const p256 = { algo: 'ecdsa', size: 256 } as const;
 
 export function nodeName(index: number): string {
@@ -47,46 +69,74 @@ export function nodeAtAddress(address: string): string | undefined {
   return last === undefined ? undefined : nodeName(Number(last) - 1);
 }
 
-let made: Promise<ReadonlyMap<string, NodeIdentity>> | undefined;
+let created: Promise<SimPki> | undefined;
 
-/** Returns the identities by node name. */
-export function nodeIdentities(): Promise<ReadonlyMap<string, NodeIdentity>> {
-  made ??= makeIdentities();
-  return made;
+export function simPki(): Promise<SimPki> {
+  created ??= createPki();
+  return created;
 }
 
-async function makeIdentities(): Promise<ReadonlyMap<string, NodeIdentity>> {
-  const [agentCa, etcdCa, peerCa] = await Promise.all(
-    ['agent-ca', 'etcd-root-ca', 'peer-ca'].map((CN) =>
-      createAuthority({ subject: { CN, names: [] }, key: p256, expiry: '87600h', now: issuedAt }),
-    ),
-  );
-  const identities = new Map<string, NodeIdentity>();
+async function createPki(): Promise<SimPki> {
+  const authority = (CN: string) =>
+    createAuthority({ subject: { CN, names: [] }, key: p256, expiry, now: issuedAt });
+  const agentCa = await authority('agent-ca');
+  const etcdCa = await authority('etcd-root-ca');
+  const peerCa = await authority('peer-ca');
+  const nodes = new Map<string, NodeIdentity>();
   for (let index = 0; index < nodesMax; index++) {
     const node = nodeName(index);
-    const leaf = async (authority: typeof agentCa, CN: string, uris: string[]): Promise<Leaf> => {
-      const key = await generateKey(p256);
-      const { publicKey } = await readRequest(await createRequest({ key, subject: { CN, names: [] } }));
-      const certificate = await issue({
-        authority: authority!,
-        publicKey,
-        subject: { CN, names: [] },
-        hosts: [nodeAddress(index), movedAddress(node)],
-        uris,
-        usages: ['signing', 'key encipherment', 'server auth', 'client auth'],
-        expiry: '43800h',
-        now: issuedAt,
-      });
-      return { certificate, key };
-    };
-    identities.set(node, {
-      agentCa: agentCa!.certificate,
-      agent: await leaf(agentCa, node, [`etcd-agent://sim/peer/${node}`]),
-      etcdCa: etcdCa!.certificate,
-      etcd: await leaf(etcdCa, 'etcd', []),
-      peerCa: peerCa!.certificate,
-      peer: await leaf(peerCa, 'etcd-peer', []),
+    const hosts = [nodeAddress(index), movedAddress(node)];
+    nodes.set(node, {
+      agentCa: agentCa.certificate,
+      agent: await createLeaf(agentCa, node, hosts, [`etcd-agent://sim/peer/${node}`]),
+      etcdCa: etcdCa.certificate,
+      etcd: await createLeaf(etcdCa, 'etcd', hosts),
+      peerCa: peerCa.certificate,
+      peer: await createLeaf(peerCa, 'etcd-peer', hosts),
     });
   }
-  return identities;
+  const stored = {
+    'ca/agent-ca': agentCa,
+    'ca/etcd-root-ca': etcdCa,
+    'ca/peer-ca': peerCa,
+    'link/coordinator': await createLeaf(agentCa, 'coordinator', ['localhost']),
+    'admin/etcd-client': await createLeaf(etcdCa, 'root', ['localhost']),
+  };
+  const stateFiles = Object.entries(stored).flatMap(([name, { certificate, key }]) => [
+    [`${name}.pem`, certificate],
+    [`${name}-key.pem`, key],
+  ]);
+  const leaves = [...nodes.values()].flatMap(({ etcd, peer }) => [etcd, peer]);
+  return {
+    nodes,
+    stateFiles: Object.fromEntries(stateFiles),
+    signer: {
+      readRequest: async (pem) => leaves.find(({ request }) => request === pem)!.requested,
+      issue: async ({ publicKey }) =>
+        leaves.find(({ requested }) => requested.publicKey === publicKey)!.certificate,
+    },
+  };
+}
+
+async function createLeaf(
+  authority: Authority,
+  CN: string,
+  hosts: string[],
+  uris: string[] = [],
+): Promise<Leaf> {
+  const subject = { CN, names: [] };
+  const key = await generateKey(p256);
+  const request = await createRequest({ key, subject });
+  const requested = await readRequest(request);
+  const certificate = await issue({
+    authority,
+    publicKey: requested.publicKey,
+    subject,
+    hosts,
+    uris,
+    usages: ['signing', 'key encipherment', 'server auth', 'client auth'],
+    expiry,
+    now: issuedAt,
+  });
+  return { certificate, sha256: certificateSha256(certificate), key, request, requested };
 }

@@ -1,84 +1,125 @@
 /**
- * Links from a coordinator command to agents. The agent's real handler serves each call in the agent's process. A link
- * closes when that process exits, and a request keeps running if its caller dies.
+ * Connections from a coordinator command to agents. The real RPC client and server run on both ends. A connection
+ * closes when the agent exits or stops answering pings, and a request keeps running if its caller dies.
  */
-import { type AgentMethods, agentMethods, type Params, type ResultOf } from '@etcd-agent/protocol';
+import { DialError, type dialLink } from '@etcd-agent/platform';
+import { type AgentMethods, agentMethods, type Handlers, limits, serveRpc } from '@etcd-agent/protocol';
+import type { RunningCommand } from './coordinator-ports.js';
 import type { SimCluster } from './sim-cluster.js';
+import type { SimHost } from './sim-host.js';
+import { nodeAtAddress } from './sim-identities.js';
 import type { SimProcess } from './sim-process.js';
 
-export interface SimLink {
-  readonly node: string;
-  /** The agent's spec generation when the link was opened. */
-  readonly generation: number;
-  call<M extends keyof AgentMethods>(
-    method: M,
-    params: Params<AgentMethods, M>,
-  ): Promise<ResultOf<AgentMethods, M>>;
+export const coordinatorHost = 'coordinator';
+
+type Channel = Awaited<ReturnType<typeof dialLink>>;
+type FrameListener = Parameters<Channel['onFrame']>[0];
+
+const retransmitMs = 1_000;
+const abnormalClosure = 1006;
+
+const handlers = Object.fromEntries(
+  (Object.keys(agentMethods) as (keyof AgentMethods)[]).map((method) => [
+    method,
+    (params: never, host: SimHost) => host.answer(method, params),
+  ]),
+) as Handlers<AgentMethods, SimHost>;
+
+export async function dial(
+  command: RunningCommand,
+  options: Parameters<typeof dialLink>[0],
+): Promise<Channel> {
+  const { cluster, process } = command;
+  const { network } = cluster;
+  const clock = cluster.clock.forProcess(process);
+  const node = nodeAtAddress(options.host)!;
+  await clock.sleep(network.delayMs(coordinatorHost, node));
+  if (!network.reachBothWays(coordinatorHost, node))
+    throw new DialError('connect', 'no route to host', undefined, 'EHOSTUNREACH');
+  const host = cluster.hosts.get(node);
+  const listening = host?.listening() ?? 'noPower';
+  if (listening === 'refused')
+    throw new DialError('connect', 'connection refused', undefined, 'ECONNREFUSED');
+  if (listening !== 'noPower' && listening.process.running) return open(command, host!, listening.process);
+  await clock.sleep(limits.handshakeMsMax);
+  throw new DialError(listening === 'noPower' ? 'timeout' : 'stalled', 'the handshake timed out');
 }
 
-/** Called when a call is sent and when its response arrives. */
-export type OnCall = (what: string) => void;
+function open({ cluster, process, onStep }: RunningCommand, host: SimHost, agent: SimProcess): Channel {
+  const { node } = host;
+  const toAgent = stream(cluster, coordinatorHost, node, agent);
+  const toCommand = stream(cluster, node, coordinatorHost, process);
+  const methods = new Map<number, string>();
+  let onRequest: FrameListener;
+  let onResponse: FrameListener;
+  let onClose: Channel['close'];
+  let isOpen = true;
+  let pongs = 0;
 
-/** Stopping etcd can take 15 s, and the agent may be busy with its own observation. */
-const callMsMax = 60_000;
-const helloMsMax = 5_000;
-
-/** Rejects if the agent does not respond. */
-export async function dial(
-  cluster: SimCluster,
-  command: SimProcess,
-  from: string,
-  node: string,
-  onCall: OnCall,
-): Promise<SimLink> {
-  const { clock, network } = cluster;
-  const agent = cluster.host(node).agent?.process;
-  const ask = <M extends keyof AgentMethods>(
-    method: M,
-    params: Params<AgentMethods, M>,
-    deadlineMs: number,
-  ) =>
-    command.answer<ResultOf<AgentMethods, M>>(({ resolve, reject }) => {
-      onCall(`${method} to ${node}`);
-      let settled = false;
-      const settle = (act: () => void) => {
-        if (settled) return;
-        settled = true;
-        late();
-        act();
-      };
-      const fail = (why: string) => settle(() => reject(new Error(`${method} to ${node}: ${why}`)));
-      const late = clock.after(deadlineMs, () => fail(`no answer within ${deadlineMs} ms`));
-      const back = (act: () => void) =>
-        clock.after(network.delayMs(node, from), () => {
-          if (network.reach(node, from)) act();
-        });
-      clock.after(network.delayMs(from, node), () => {
-        const host = cluster.host(node);
-        if (!network.reach(from, node) || !host.powered) return;
-        if (agent === undefined || agent.dead || host.agent?.process !== agent) {
-          back(() => fail('no agent is listening'));
-          return;
-        }
-        agent.deliver(() => {
-          const forget = agent.atEnd(() => back(() => fail('the agent exited')));
-          const checked = agentMethods[method].params.parse(params) as Params<AgentMethods, M>;
-          host
-            .answer(method, checked)
-            .then(
-              (value) =>
-                back(() =>
-                  settle(() => {
-                    onCall(`answer of ${method} from ${node}`);
-                    resolve(value);
-                  }),
-                ),
-              (error: Error) => back(() => fail(error.message)),
-            )
-            .finally(forget);
-        });
-      });
+  const forget = agent.atEnd(() => {
+    if (host.powered) toCommand(() => close(abnormalClosure, 'the agent exited'));
+  });
+  function close(code: number, reason: string): void {
+    isOpen = false;
+    forget();
+    process.deliver(() => onClose(code, reason));
+  }
+  function keepAlive(pings: number): void {
+    cluster.clock.after(limits.pingMs, () => {
+      if (!isOpen || process.dead) return;
+      if (pongs < pings) close(abnormalClosure, 'the agent does not answer pings');
+      toAgent(() => toCommand(() => pongs++));
+      keepAlive(pings + 1);
     });
-  const { generation } = await ask('agent.hello', { coordinatorVersion: 'simulated' }, helloMsMax);
-  return { node, generation, call: (method, params) => ask(method, params, callMsMax) };
+  }
+  keepAlive(0);
+
+  const server: Parameters<typeof serveRpc>[0] = {
+    send(text, attachment) {
+      if (agent.dead) return;
+      toCommand(() => {
+        onStep(`answer of ${methods.get(JSON.parse(text).id)} from ${node}`);
+        process.deliver(() => onResponse(text, attachment));
+      });
+    },
+    onFrame(listener) {
+      onRequest = listener;
+    },
+    onClose: () => {},
+    close,
+  };
+  serveRpc(server, agentMethods, 'coordinator', handlers, host, {
+    onError: (method, error) => cluster.onCommandError(`${method} on ${node}`, error),
+  });
+
+  const client: typeof server = {
+    send(text, attachment) {
+      if (process.dead) return;
+      const { id, method } = JSON.parse(text);
+      methods.set(id, method);
+      toAgent(() => onRequest(text, attachment));
+      onStep(`${method} to ${node}`);
+    },
+    onFrame(listener) {
+      onResponse = listener;
+    },
+    onClose(listener) {
+      onClose = listener;
+    },
+    close,
+  };
+  return { ...client, pongs: () => pongs } as Channel;
+}
+
+/** One direction of a TCP connection. Messages arrive in order, and a partition only delays them. */
+function stream({ clock, network }: SimCluster, from: string, to: string, receiver: SimProcess) {
+  const queue: (() => void)[] = [];
+  function transmit(): void {
+    if (network.reach(from, to)) receiver.deliver(queue.shift()!);
+    else if (!receiver.dead) clock.after(retransmitMs, transmit);
+  }
+  return (receive: () => void): void => {
+    queue.push(receive);
+    clock.after(network.delayMs(from, to), transmit);
+  };
 }

@@ -26,6 +26,13 @@ export function simMachine(state: MachineState, disk: SimDisk, process: SimProce
       process.answer(({ resolve }) =>
         resolve({ kind: 'known', someAvg10: resource === 'io' ? state.ioPressure : 0 }),
       ),
+    facts: async () => ({
+      hostname: 'simulated',
+      os: { platform: 'linux', distro: 'Linux', release: '', kernel: '', arch: 'x64' },
+      cpus: 2,
+      memoryBytes: 8 * 1024 ** 3,
+      bootId: state.bootId,
+    }),
     ownCpuWaitMs: () => 0,
     cpuWaitMs: async () => undefined,
   };

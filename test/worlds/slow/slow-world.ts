@@ -12,6 +12,8 @@ import { type ViewName, Views, viewNames } from './views.js';
 export interface SlowWorldOptions {
   readonly version: EtcdVersion;
   readonly healing: Readonly<Record<string, string>>;
+  /** How long a member must be slow before its agent reports it. */
+  readonly sustainedMs: number;
   /** Routes all traffic through proxies, which a slow link needs. */
   readonly hasProxies?: boolean;
 }
@@ -58,7 +60,10 @@ export class SlowWorld {
         version: options.version,
         healing: { ...healing, ...options.healing },
         arrange(cluster: TestCluster) {
-          for (const node of cluster.nodes) node.configure({ logLevel: 'info' });
+          for (const node of cluster.nodes) {
+            node.configure({ logLevel: 'info' });
+            node.timers = `sustainedMs=${options.sustainedMs}`;
+          }
           const topology = readFileSync(cluster.topologyFile, 'utf8');
           cluster.writeTopology(topology.replace(/^etcd: .*\n/m, views.webhookSection(cluster)));
         },

@@ -140,8 +140,9 @@ class Source {
 const versions = ['3.3.25', '3.4.23', '3.5.30', '3.6.18', '3.7.5'].filter((version) =>
   existsSync(join(programs, version)),
 );
+const version = versions[Number(process.env.ETCD_AGENT_TEST_ROTATION ?? 0) % versions.length]!;
 
-describe.each(versions)('a snapshot of etcd %s', (version) => {
+describe(`a snapshot of etcd ${version}`, () => {
   let home: string;
   let host: AgentHost;
   let source: Source;
@@ -171,13 +172,15 @@ describe.each(versions)('a snapshot of etcd %s', (version) => {
     expect(await processesWithArgument(`--data-dir=${join(home, 'trial')}`)).toEqual([]);
   });
 
-  it('passes a test restore with the same keys on every newer minor version', async () => {
-    for (const newer of versions.filter((each) => each > version))
-      expect(await testRestore(hostWith(newer, home), trial(file)), newer).toMatchObject({
-        revision: sourceState.revision,
-        keys: 6,
-      });
-  });
+  if (version !== versions.at(-1)) {
+    it('passes a test restore with the same keys on every newer minor version', async () => {
+      for (const newer of versions.filter((each) => each > version))
+        expect(await testRestore(hostWith(newer, home), trial(file)), newer).toMatchObject({
+          revision: sourceState.revision,
+          keys: 6,
+        });
+    });
+  }
 
   it('passes a test restore if it was saved after a compaction to the latest revision', async () => {
     await source.start();

@@ -1,5 +1,7 @@
+import type { MemberSpec } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
 import type { AgentHost } from '../../host/agent-host.js';
+import type { Observation } from './cluster/observe-cluster.js';
 import { MaintenanceState } from './maintenance-state.js';
 
 it('a snapshot or a command postpones a leadership transfer until 30 s after its end', async () => {
@@ -16,4 +18,31 @@ it('a snapshot or a command postpones a leadership transfer until 30 s after its
   expect(isPostponedAt(100_000)).toBe(true);
   state.hold('id', 'a restart', 0);
   expect([129_000, 130_000].map(isPostponedAt)).toEqual([true, false]);
+});
+
+it.each([
+  ['its deadline passes', 60_000, 7],
+  ['etcd exits', 59_000, undefined],
+])("a restarted agent honors its predecessor's defragmentation until %s", async (_until, endMs, endPid) => {
+  let nowMs = 0;
+  const removed: string[] = [];
+  const state = new MaintenanceState({
+    clock: { monotonicMs: () => nowMs },
+    paths: { defragmenting: 'marker' },
+    files: {
+      readText: async (path: string) => (path === 'marker' ? '60000\n' : ''),
+      remove: async (path: string) => removed.push(path),
+    },
+    database: { afterOnline: async () => {} },
+  } as unknown as AgentHost);
+  const runningAt = async (atMs: number, pid: number | undefined) => {
+    nowMs = atMs;
+    const spec = { maintenance: {}, etcd: {} } as MemberSpec;
+    const observation = { endpoints: [], peers: [] } as unknown as Observation;
+    return (await state.facts(spec, observation, pid, undefined))?.running;
+  };
+  expect(await runningAt(0, 7)).toBe('defragment');
+  expect(await runningAt(59_000, 7)).toBe('defragment');
+  expect(await runningAt(endMs, endPid)).toBeUndefined();
+  expect(removed).toEqual(['marker']);
 });

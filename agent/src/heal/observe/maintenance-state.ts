@@ -4,10 +4,9 @@
  */
 import { effectiveQuota, parseEnvFile } from '@etcd-agent/etcd';
 import { readStartedWith } from '@etcd-agent/platform';
-import type { MemberSpec, PeerView } from '@etcd-agent/protocol';
+import { type MemberSpec, type PeerView, timers } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { optionalText } from '../../host/optional-text.js';
-import { sustainedMs } from '../plan/latency/readings.js';
 import {
   dataBytes,
   type MaintenanceFacts,
@@ -86,7 +85,7 @@ export class MaintenanceState {
     if (this.isDefragmenting) return 'a defragmentation';
     if (this.heldBy !== undefined || this.snapshots > 0) return this.heldBy ?? 'a snapshot';
     const endMs = Math.max(this.workEndMs, this.lastDefrag?.atMs ?? this.workEndMs);
-    return this.nowMs - endMs < sustainedMs
+    return this.nowMs - endMs < timers.sustainedMs
       ? 'new readings after a command, snapshot or defragmentation'
       : undefined;
   }

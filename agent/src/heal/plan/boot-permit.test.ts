@@ -35,6 +35,11 @@ test.each<[string, string, Partial<ObservedState>]>([
   ['the node is fenced while etcd is running', 'revoke', { fencedBy: 99 }],
   ['the node was removed', 'revoke', { me: me({ unwantedBy: 'generation 9 excludes it' }) }],
   ['the disk was rolled back', 'revoke', { ...blocked, ...outage, ...behind }],
+  [
+    'the disk was rolled back and the address is not assigned yet',
+    'revoke',
+    { ...lateAddress(3_000), ...behind },
+  ],
   ['a repair is about to begin', 'revoke', wiped()],
   ['a repair is in progress', 'revoke', { journal: journal() }],
   ['an operator has requested a replacement', 'revoke', { order: { by: 'root' } }],

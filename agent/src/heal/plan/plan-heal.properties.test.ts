@@ -6,7 +6,6 @@ import type { MemberId } from '@etcd-agent/etcd';
 import { waitCauses, waitRules } from '@etcd-agent/protocol';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { failing, guardAdd, guardPromote, guardQuorumWithout } from './guards/guards.js';
 import type { ObservedState } from './observed-state.js';
 import { planHeal } from './plan-heal.js';
 import { crashCauses } from './repair/crash-causes.js';
@@ -365,7 +364,7 @@ describe('the healing plan for any generated cluster state', () => {
       expectForEveryStep(
         kind,
         (state, { id: gone }) =>
-          guardQuorumWithout(known(state), gone!).ok &&
+          hasHealthyMajority(state, { down: gone! }) &&
           !['active', 'activating', 'restarting'].includes(state.service.kind),
       );
     },
@@ -379,10 +378,14 @@ describe('the healing plan for any generated cluster state', () => {
   });
 
   it('adds a member only if the old entry is gone, no other member is joining and quorum exists', () => {
-    expectForEveryStep(
-      'addMember',
-      (state) => failing(guardAdd(known(state), state, state.journal!.oldId as MemberId)).length === 0,
-    );
+    expectForEveryStep('addMember', (state, step) => {
+      const { members } = known(state);
+      const isVoter = step.kind === 'addMember' && step.role === 'voter';
+      return (
+        members.every((each) => each.id !== state.journal!.oldId && each.started && each.role === 'voter') &&
+        hasHealthyMajority(state, { added: isVoter ? [false] : [] })
+      );
+    });
   });
 
   it('quarantines data only if its member entry is gone and etcd is stopped', () => {
@@ -424,13 +427,27 @@ describe('the healing plan for any generated cluster state', () => {
   });
 
   it('promotes a learner only if the enlarged cluster has quorum', () => {
-    expectForEveryStep('promote', (state, { id: learner }) => guardPromote(known(state), learner!).ok);
+    expectForEveryStep(
+      'promote',
+      (state) => hasHealthyMajority(state, {}) && hasHealthyMajority(state, { added: [true] }),
+    );
   });
 
   it('restarts a running etcd only if the other voters have quorum', () => {
-    expectForEveryStep('restartEtcd', (state) => guardQuorumWithout(known(state), id(2)).ok);
+    expectForEveryStep('restartEtcd', (state) => hasHealthyMajority(state, { down: id(2) }));
   });
 });
+
+/** Counts votes without the guards. `down` is a member that stops, and `added` is the health of each new voter. */
+function hasHealthyMajority(
+  state: ObservedState,
+  { down, added = [] }: { down?: MemberId; added?: boolean[] },
+): boolean {
+  const { members, healthy } = known(state);
+  const voters = members.filter(({ role }) => role === 'voter');
+  const votes = [...voters.map((voter) => voter.id !== down && healthy.includes(voter.id)), ...added];
+  return 2 * votes.filter(Boolean).length > votes.length;
+}
 
 /** Whether every possible quorum with this node includes a peer that responded, or the wait has timed out. */
 function hasWaitedForPeers({ peers, cluster: { kind }, durations, me }: ObservedState): boolean {

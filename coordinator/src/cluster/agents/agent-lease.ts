@@ -2,9 +2,8 @@
  * The leases that a command keeps on the agents: the change announcement and the maintenance hold. A lease expires unless
  * it is renewed, so it ends if the command is killed.
  */
-import { randomUUID } from 'node:crypto';
-import { systemClock } from '@etcd-agent/platform';
 import type { CommandContext } from '../../base/context.js';
+import { system } from '../../base/system.js';
 import { operatorName } from '../../store/audit/operator.js';
 import { hasMonitors } from '../../store/ca/monitor.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
@@ -25,7 +24,7 @@ class AgentLease {
   /** Resolves once the first request has succeeded or failed. */
   readonly asked: Promise<void>;
   private onAsked = () => {};
-  private readonly id = randomUUID();
+  private readonly id = system.randomUUID();
   private readonly released = new AbortController();
   private readonly running: Promise<void>;
 
@@ -69,14 +68,14 @@ class AgentLease {
   }
 
   private sleep(ms: number): Promise<void> {
-    return systemClock.sleep(ms, this.released.signal).catch(() => {});
+    return system.clock.sleep(ms, this.released.signal).catch(() => {});
   }
 }
 
 /** Waits for `work`, but not for an agent that does not respond. */
 export async function briefly(work: readonly Promise<unknown>[]): Promise<void> {
   const finished = new AbortController();
-  await Promise.race([Promise.all(work), systemClock.sleep(2_000, finished.signal).catch(() => {})]);
+  await Promise.race([Promise.all(work), system.clock.sleep(2_000, finished.signal).catch(() => {})]);
   finished.abort();
 }
 
@@ -142,6 +141,6 @@ async function waitForDefragmentation({ progress }: CommandContext, holds: reado
   if (busy === undefined) return;
   await progress.phase(`Wait for the automatic defragmentation of ${busy.nodeAddress.name}`, async () => {
     // The agent ends the step at its own deadline, so the wait is bounded.
-    while (holds.some(({ isBusy }) => isBusy)) await systemClock.sleep(busyPollMs);
+    while (holds.some(({ isBusy }) => isBusy)) await system.clock.sleep(busyPollMs);
   });
 }

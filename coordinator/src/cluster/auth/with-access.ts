@@ -1,11 +1,12 @@
 /** A client for etcd's authentication API that is safe to use while members run different versions. */
-import { type AuthSettings, connectAuthClient, type EtcdAuthClient, EtcdError } from '@etcd-agent/etcd';
+import { type AuthSettings, type EtcdAuthClient, EtcdError } from '@etcd-agent/etcd';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { Failure } from '../../base/failure.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { oldestRunning } from '../agents/plan/versions.js';
 import { etcdFailure } from '../members/etcd-failure.js';
+import { etcdNetwork } from '../members/etcd-network.js';
 import { observeMembers } from '../members/observe-members.js';
 import { wantedNodes } from '../record/finished-record.js';
 import type { Cluster } from '../record/open-cluster.js';
@@ -23,7 +24,7 @@ export async function withAccess<T>(
   act: (access: EtcdAuthClient) => Promise<T>,
 ): Promise<T> {
   const state = await observe();
-  const access = await connectAuthClient(
+  const access = await etcdNetwork.connectAuthClient(
     { endpoint: healthyMember(state).endpoint, ...credentials, deadlineMs: callMsMax },
     oldestRunning(state.members, record.etcdVersion),
   );

@@ -19,10 +19,14 @@ import {
   subprotocols,
 } from '@etcd-agent/protocol';
 import { withState } from '../../base/advice/coordinator.js';
+import { system } from '../../base/system.js';
 import type { LinkCredentials } from '../../store/ca/authority.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { version } from '../../version.js';
 import { SlowCall } from './dial-error.js';
+
+/** Connections to the agents. The simulator replaces these properties. */
+export const agentNetwork = { dialLink, rpcClient };
 
 export interface NodeLink extends RpcClient<AgentMethods> {
   readonly nodeAddress: NodeAddress;
@@ -53,7 +57,7 @@ export async function dialNode(
   mayBeExpired = false,
 ): Promise<NodeLink> {
   let shown = { certificate: '', certificateSha256: '' };
-  const channel = await dialLink({
+  const channel = await agentNetwork.dialLink({
     host: nodeAddress.address,
     port: nodeAddress.agentPort,
     path: linkPaths.link,
@@ -99,9 +103,9 @@ export async function greet(
   agent: RpcClient<AgentMethods>,
   timeoutMs?: number,
 ): Promise<Pick<NodeLink, 'hello' | 'clock'>> {
-  const sentAt = Date.now();
+  const sentAt = system.clock.now().getTime();
   const hello = await agent.call('agent.hello', { coordinatorVersion: version }, timeoutMs);
-  const receivedAt = Date.now();
+  const receivedAt = system.clock.now().getTime();
   const clock = {
     offsetMs: Math.round(Date.parse(hello.now) - (sentAt + receivedAt) / 2),
     uncertainMs: Math.ceil((receivedAt - sentAt) / 2),
@@ -147,7 +151,7 @@ const longReadMsMax = 2 * 60_000;
 
 /** The RPC client for one agent. It chooses the default timeouts, and distinguishes a slow agent from an absent one. */
 export function agentClient(channel: LinkChannel): RpcClient<AgentMethods> {
-  const client = rpcClient<AgentMethods>(channel, agentMethods);
+  const client = agentNetwork.rpcClient<AgentMethods>(channel, agentMethods);
   return {
     async call(method, params, timeoutMs = longReads.has(method) ? longReadMsMax : undefined) {
       const pongs = channel.pongs();

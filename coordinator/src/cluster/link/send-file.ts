@@ -1,9 +1,9 @@
 /** Uploads a file in chunks, waiting for the agent to write each chunk to disk before sending the next. */
 
-import { open } from 'node:fs/promises';
 import { ignoreUnknownMethod, pieceBytesMax } from '@etcd-agent/protocol';
 import { runAgain } from '../../base/advice/retry.js';
 import { Failure } from '../../base/failure.js';
+import { localDisk } from '../../base/local-disk.js';
 import type { NodeLink } from './dial-node.js';
 
 /** Timeout for one chunk, long enough to send 1 MiB at 1 Mbit/s or to write the chunk to a slow disk. */
@@ -75,7 +75,7 @@ export async function openLocalFile(
   path: string,
   about: Pick<LocalFile, 'sha256' | 'bytes'>,
 ): Promise<LocalFile> {
-  const handle = await open(path, 'r');
+  const handle = await localDisk.open(path, 'r');
   return {
     path,
     sha256: about.sha256,

@@ -1,5 +1,5 @@
-import { systemClock } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
+import { system } from '../../base/system.js';
 import type { NodeLink } from './dial-node.js';
 
 /** Long enough for the agent to take and test a snapshot of 8 GiB on a slow disk. */
@@ -12,13 +12,13 @@ const busyPollMs = 500;
  */
 export function waitingWhileBusy(link: NodeLink): NodeLink {
   const call: NodeLink['call'] = async (...args) => {
-    const untilMs = systemClock.monotonicMs() + busyMsMax;
+    const untilMs = system.clock.monotonicMs() + busyMsMax;
     for (;;) {
       try {
         return await link.call(...args);
       } catch (error) {
-        if (!(error instanceof Fault && error.retryable) || systemClock.monotonicMs() > untilMs) throw error;
-        await systemClock.sleep(busyPollMs);
+        if (!(error instanceof Fault && error.retryable) || system.clock.monotonicMs() > untilMs) throw error;
+        await system.clock.sleep(busyPollMs);
       }
     }
   };

@@ -1,6 +1,5 @@
 /** Sends HTTPS requests to a member's non-gRPC endpoints, such as /metrics and /v2/keys. */
 import { get } from 'node:https';
-import type { AdminCredentials } from './probe-members.js';
 
 export interface TextLimits {
   readonly msMax: number;
@@ -13,7 +12,7 @@ export interface TextLimits {
  */
 export function getText(
   url: string,
-  { ca, cert, key }: AdminCredentials,
+  { ca, cert, key }: Readonly<Record<'ca' | 'cert' | 'key', string>>,
   { msMax, bytesMax }: TextLimits,
 ): Promise<string> {
   return new Promise((resolve, reject) => {

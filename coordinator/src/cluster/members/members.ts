@@ -1,8 +1,10 @@
 /** Verifies a set of etcd members: waits until they are healthy, tests writes and compares their data. */
-import { connectEtcd, connectReader, type EtcdAdmin, EtcdError, hashAt } from '@etcd-agent/etcd';
-import { type Clock, observeUntil, openGrpc, systemClock } from '@etcd-agent/platform';
+import { type connectReader, type EtcdAdmin, EtcdError, hashAt } from '@etcd-agent/etcd';
+import { type Clock, observeUntil, openGrpc } from '@etcd-agent/platform';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { Failure } from '../../base/failure.js';
+import { system } from '../../base/system.js';
+import { etcdNetwork } from './etcd-network.js';
 import { hashDifferences, isKnown, type MemberHash } from './plan/hash-differences.js';
 import { type AdminCredentials, type ClusterView, viewClusterWithClients } from './probe-members.js';
 
@@ -48,13 +50,13 @@ export class Members {
     private readonly credentials: AdminCredentials,
     options: MembersOptions = {},
   ) {
-    const openReader = (connection: Connection) => connectReader(connection, openGrpc);
-    this.options = { deadlineMs: callMsMax, clock: systemClock, openReader, ...options };
+    const openReader = (connection: Connection) => etcdNetwork.connectReader(connection, openGrpc);
+    this.options = { deadlineMs: callMsMax, clock: system.clock, openReader, ...options };
   }
 
   /** Returns the shared client of one member. It reconnects by itself. */
   connect(node: string): Promise<EtcdAdmin> {
-    const client = this.clients.get(node) ?? connectEtcd(this.connectionTo(node));
+    const client = this.clients.get(node) ?? etcdNetwork.connectEtcd(this.connectionTo(node));
     this.clients.set(node, client);
     return client;
   }

@@ -1,6 +1,7 @@
 /** Queries all members in parallel for database size, quota, leadership and active alarms. */
-import { alarmSkipsPermissions, connectEtcd, type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
+import { alarmSkipsPermissions, type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { etcdNetwork } from './etcd-network.js';
 import type { ClusterState, MemberState } from './plan/member-states.js';
 import { findMemberEntry, hasNoSpace } from './plan/member-states.js';
 import { type AdminCredentials, viewCluster } from './probe-members.js';
@@ -75,7 +76,7 @@ export async function withMaintenanceClient<T>(
   credentials: AdminCredentials,
   act: (client: EtcdAdmin) => Promise<T>,
 ): Promise<T> {
-  const client = await connectEtcd({ endpoint, ...credentials, deadlineMs: callMsMax });
+  const client = await etcdNetwork.connectEtcd({ endpoint, ...credentials, deadlineMs: callMsMax });
   try {
     return await act(client);
   } finally {

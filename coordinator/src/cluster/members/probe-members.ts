@@ -1,6 +1,6 @@
 /** Queries all etcd endpoints directly and in parallel, using the operator certificate. */
 import {
-  connectReader,
+  type connectReader,
   EtcdError,
   type EtcdErrorKind,
   type EtcdReader,
@@ -10,8 +10,10 @@ import {
   type MemberStatus,
   type QuorumProbe,
 } from '@etcd-agent/etcd';
-import { handshakeError, openGrpc } from '@etcd-agent/platform';
+import { openGrpc } from '@etcd-agent/platform';
+import { system } from '../../base/system.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { etcdNetwork } from './etcd-network.js';
 import type { Contact } from './plan/tls-failure.js';
 import { watchCommits } from './watch-commits.js';
 
@@ -64,7 +66,7 @@ export type ConnectMember = (
   connection: Parameters<typeof connectReader>[0],
 ) => ReturnType<typeof connectReader>;
 
-const connectMember: ConnectMember = (connection) => connectReader(connection, openGrpc);
+const connectMember: ConnectMember = (connection) => etcdNetwork.connectReader(connection, openGrpc);
 
 interface ViewOptions {
   readonly probeWrites?: boolean;
@@ -90,7 +92,7 @@ export async function viewCluster(
       : [clientOf(name, formerClientURL, Math.min(deadlineMs, formerMsMax))]),
   ]);
   try {
-    const startedMs = performance.now();
+    const startedMs = system.clock.monotonicMs();
     const view = await viewClusterWithClients(clients);
     // Attempt a test write only after a successful read has confirmed quorum. Without quorum, an isolated leader could
     // append the write to its Raft log but would be unable to commit it.
@@ -140,7 +142,7 @@ async function withTlsError(view: EndpointView, credentials: AdminCredentials): 
   if (health.kind === 'healthy' || status !== undefined) return view;
   if (health.error === 'tls') return { ...view, tlsError: health.why };
   if (health.error !== 'unreachable' || isConnectFailure(health.why)) return view;
-  const tlsError = await handshakeError(endpoint, credentials);
+  const tlsError = await etcdNetwork.handshakeError(endpoint, credentials);
   return tlsError === undefined ? view : { ...view, tlsError, health: { ...health, why: tlsError } };
 }
 

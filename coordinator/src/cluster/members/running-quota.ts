@@ -2,7 +2,8 @@
  * Reads the quota currently in effect, which may differ from the configured quota until etcd restarts. Uses etcd's
  * metrics, because the gRPC API does not report the quota before etcd 3.6.
  */
-import { getText } from './get-text.js';
+
+import { etcdNetwork } from './etcd-network.js';
 import type { AdminCredentials } from './probe-members.js';
 
 /** Time and size limits for the metrics request. A typical response is only a few hundred kilobytes. */
@@ -13,7 +14,9 @@ export async function runningQuota(
   endpoint: string,
   credentials: AdminCredentials,
 ): Promise<number | undefined> {
-  return parseQuotaMetric(await getText(`${endpoint}/metrics`, credentials, metricsLimits).catch(() => ''));
+  return parseQuotaMetric(
+    await etcdNetwork.getText(`${endpoint}/metrics`, credentials, metricsLimits).catch(() => ''),
+  );
 }
 
 /** Extracts the quota in bytes from etcd's metrics, where it appears as a float such as `2.147483648e+09`. */

@@ -1,6 +1,6 @@
 /** Finds out whether a cluster whose reads have timed out still commits writes. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { EtcdError, type EtcdReader, type QuorumProbe, trackQuorum } from '@etcd-agent/etcd';
+import { system } from '../../base/system.js';
 
 const pollMs = 250;
 
@@ -26,8 +26,8 @@ export async function watchCommits(
         pending.delete(at);
       });
     }
-    await sleep(pollMs);
-    track = trackQuorum(track, probes, performance.now());
+    await system.clock.sleep(pollMs);
+    track = trackQuorum(track, probes, system.clock.monotonicMs());
   } while (track.state === 'undecided');
   return track.state === 'committing';
 }

@@ -2,10 +2,11 @@
  * Keeps a rolling change from stopping an application on every host. The units that depend on etcd must run again on one
  * host before etcd is stopped on the next.
  */
-import { type Clock, systemClock } from '@etcd-agent/platform';
+import type { Clock } from '@etcd-agent/platform';
 import { type DependentView, dependentStartMsMax } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
+import { system } from '../../base/system.js';
 import { onAgent } from '../../cluster/agents/ask-agents.js';
 import { askDependents, dependentsOn } from '../../cluster/agents/ask-dependents.js';
 import { failedRestart } from '../../cluster/agents/plan/dependents.js';
@@ -35,7 +36,7 @@ export async function openDependentGate(
     const cluster = await openCluster(stateDir);
     const address = cluster.nodeAddresses.find(({ name }) => name === node)!;
     const query = () => onAgent(cluster, address, dependentsOn);
-    await awaitDependents({ node, query, isEarlierStop, clock: systemClock });
+    await awaitDependents({ node, query, isEarlierStop, clock: system.clock });
   }
 
   const title = (node: string): string => `Wait for the units that depend on etcd on ${node}`;

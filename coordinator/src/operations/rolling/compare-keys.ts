@@ -1,8 +1,9 @@
 /** Checks that the members have consistent data. Runs after each restart, before the next member is restarted. */
-import { compareRevisions, connectReader } from '@etcd-agent/etcd';
+import { compareRevisions } from '@etcd-agent/etcd';
 import { type Clock, openGrpc } from '@etcd-agent/platform';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { Failure } from '../../base/failure.js';
+import { etcdNetwork } from '../../cluster/members/etcd-network.js';
 import { Members } from '../../cluster/members/members.js';
 import { hashDifferences } from '../../cluster/members/plan/hash-differences.js';
 import type { ClusterState } from '../../cluster/members/plan/member-states.js';
@@ -40,7 +41,7 @@ export async function requireEqualRevisions(
     .filter(({ healthy }) => healthy)
     .map(({ node, endpoint }) => ({
       node,
-      client: connectReader({ endpoint, ...credentials, deadlineMs: callMsMax }, openGrpc),
+      client: etcdNetwork.connectReader({ endpoint, ...credentials, deadlineMs: callMsMax }, openGrpc),
     }));
   try {
     const result = await compareRevisions(sources);

@@ -4,12 +4,14 @@
  * updated, so that the rollout can be resumed and other commands do not revert it.
  */
 
+import { askAgents } from '../../cluster/agents/ask-agents.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import type { MemberState } from '../../cluster/members/plan/member-states.js';
 import { saveClusterRecord } from '../../cluster/record/cluster-record.js';
 import type { Maintenance } from '../../cluster/record/open-maintenance.js';
 import { openMaintenance } from '../../cluster/record/open-maintenance.js';
 import { withoutPendingMoves, withPeerURLs } from '../../cluster/record/plan/record-nodes.js';
+import { sameTuning } from '../../cluster/specs/plan/tuning.js';
 import { publish, publishToAll } from '../../cluster/specs/publish-specs.js';
 import { movesOf, withNodeAddress } from '../../store/topology/changes/moves.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
@@ -84,4 +86,21 @@ export async function rollBackMemberUpdate(
   const published = await publish(cluster, record, reached);
   if (attempted.length > 0 && attempted.every(({ node }) => published.updated.includes(node)))
     await saveClusterRecord(cluster.state, { ...published.record, moving }, 'next');
+}
+
+/**
+ * Returns the nodes for which `beginMemberUpdate` was interrupted between saving the settings and sending them. Their
+ * agents report no pending restart, although etcd still runs with the old settings.
+ */
+export async function undeliveredRollout(
+  { rollout = [] }: Maintenance['record'],
+  { links }: Reached,
+): Promise<string[]> {
+  const { answered } = await askAgents({ links, failures: [] }, async (link) => {
+    const recorded = rollout.find(({ node }) => node === link.nodeAddress.name);
+    if (recorded === undefined) return false;
+    const { spec } = await link.call('spec.get', {});
+    return spec !== null && !sameTuning(tuningOf(spec), recorded.settings);
+  });
+  return answered.filter(({ value }) => value).map(({ nodeAddress }) => nodeAddress.name);
 }

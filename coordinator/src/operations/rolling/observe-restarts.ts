@@ -1,7 +1,8 @@
 /** Collects the member and agent state that `checkRestarts` needs. */
 
 import { fullRatio } from '@etcd-agent/etcd';
-import { observeUntil, systemClock } from '@etcd-agent/platform';
+import { observeUntil } from '@etcd-agent/platform';
+import { system } from '../../base/system.js';
 import { agentLevels, askAgents } from '../../cluster/agents/ask-agents.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
@@ -27,9 +28,9 @@ export async function observeRestarts(
   const first = await observe();
   if (isSettled(first)) return first;
   return observeUntil(observe, isSettled, {
-    clock: systemClock,
+    clock: system.clock,
     everyMs: 500,
-    untilMs: systemClock.monotonicMs() + settleMsMax,
+    untilMs: system.clock.monotonicMs() + settleMsMax,
   });
 }
 

@@ -3,7 +3,7 @@
  * losing it. The leader goes last, after a leadership transfer.
  */
 import { type Clock, observeUntil } from '@etcd-agent/platform';
-import type { NodeLatency } from '@etcd-agent/protocol';
+import { type NodeLatency, timers } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { Cancellation } from '../../base/cancellation.js';
@@ -15,11 +15,6 @@ import { blockers, nextMember } from './plan/next-member.js';
 import { RestartRejected } from './restart-member.js';
 import { type Connect, transferLeadership } from './transfer-leadership.js';
 
-/**
- * How long to wait for the cluster to become healthy again after each member is processed. On timeout, the operation
- * fails.
- */
-const settleMsMax = 60_000;
 const againMs = 500;
 
 export interface RollingChange {
@@ -117,7 +112,7 @@ async function waitUntilUnblocked(
       return { state: observed, reasons: [...blockers(observed), ...moreBlockers(observed)] };
     },
     (observed) => observed.reasons.length === 0,
-    { clock, everyMs: againMs, untilMs: clock.monotonicMs() + (mayWait ? settleMsMax : 0) },
+    { clock, everyMs: againMs, untilMs: clock.monotonicMs() + (mayWait ? timers.settleMsMax : 0) },
   );
   if (reasons.length > 0) throw stillBlocked(parts, remaining, mayWait, reasons);
   return state;

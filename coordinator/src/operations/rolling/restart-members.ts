@@ -6,16 +6,18 @@
  */
 
 import { effectiveQuota, restartDuringAlarmRisk } from '@etcd-agent/etcd';
-import { acceptsConnections, observeUntil, systemClock } from '@etcd-agent/platform';
+import { observeUntil } from '@etcd-agent/platform';
 import { comparedBytesMax, timeText } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
+import { system } from '../../base/system.js';
 import { agentLevel, agentLevels } from '../../cluster/agents/ask-agents.js';
 import { askLatencies } from '../../cluster/agents/ask-latencies.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
+import { etcdNetwork } from '../../cluster/members/etcd-network.js';
 import type { ClusterState, MemberState } from '../../cluster/members/plan/member-states.js';
 import { findMemberEntry } from '../../cluster/members/plan/member-states.js';
 import type { Maintenance } from '../../cluster/record/open-maintenance.js';
@@ -100,7 +102,7 @@ export async function restartMembers(context: CommandContext, order: RestartMemb
           maintenance.cluster,
           order.reached.links.map(({ nodeAddress }) => nodeAddress),
         ),
-      clock: systemClock,
+      clock: system.clock,
       dependents,
       verb: 'restart',
       moreBlockers: () => [],
@@ -117,7 +119,7 @@ export async function restartMembers(context: CommandContext, order: RestartMemb
     const problems = await watchCanary(link, observe);
     const title = `Watch the cluster for ${timeText(canary.soakMs)}`;
     await operation.step(title, () =>
-      context.progress.phase(title, () => soak(canary.soakMs, problems, systemClock, resume(rest))),
+      context.progress.phase(title, () => soak(canary.soakMs, problems, system.clock, resume(rest))),
     );
   }
   await restart(rest, []);
@@ -157,7 +159,7 @@ class Rollout {
         // differently. At other times, rely on the agents' own consistency check.
         const versions = new Set([...before.members, ...after.members].map(({ version }) => version));
         const bytesMax = versions.size > 1 ? comparedBytesMax : quickHashBytesMax;
-        await requireConsistentData(after, this.stored.credentials, systemClock, bytesMax);
+        await requireConsistentData(after, this.stored.credentials, system.clock, bytesMax);
       }),
     );
   }
@@ -213,7 +215,7 @@ class Rollout {
       member,
       generation: record.generation,
       observe: this.observe,
-      clock: systemClock,
+      clock: system.clock,
       stopsService: nodeAddresses.length < 3 || this.order.bypassed !== undefined,
       program: program?.sha256,
       waitForPort: () => waitForPort(nodeAddresses.find(({ name }) => name === member.node)!),
@@ -285,8 +287,8 @@ class Rollout {
 
 /** Waits for etcd's client port to open. Times out after one second, so that the caller notices if etcd has exited. */
 function waitForPort({ address, clientPort }: NodeAddress): Promise<boolean> {
-  const limits = { clock: systemClock, everyMs: 10, untilMs: systemClock.monotonicMs() + 1_000 };
-  return observeUntil(() => acceptsConnections(address, clientPort, 1_000), Boolean, limits);
+  const limits = { clock: system.clock, everyMs: 10, untilMs: system.clock.monotonicMs() + 1_000 };
+  return observeUntil(() => etcdNetwork.acceptsConnections(address, clientPort, 1_000), Boolean, limits);
 }
 
 async function revertProgram(error: unknown, order: RestartMember): Promise<never> {

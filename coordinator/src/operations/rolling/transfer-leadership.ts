@@ -1,8 +1,9 @@
 /** Transfers leadership to another member and waits for the transfer to take effect. */
-import { connectReader, type EtcdAdmin, EtcdError, memberId } from '@etcd-agent/etcd';
+import { type EtcdAdmin, EtcdError, memberId } from '@etcd-agent/etcd';
 import { type Clock, observeUntil, openGrpc } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
+import { etcdNetwork } from '../../cluster/members/etcd-network.js';
 import type { MemberState } from '../../cluster/members/plan/member-states.js';
 import type { AdminCredentials } from '../../cluster/members/probe-members.js';
 
@@ -14,7 +15,8 @@ const againMs = 200;
 export type Connect = (endpoint: string) => Promise<Pick<EtcdAdmin, 'moveLeader' | 'close'>>;
 
 export function connectWith(credentials: AdminCredentials): Connect {
-  return async (endpoint) => connectReader({ endpoint, ...credentials, deadlineMs: callMsMax }, openGrpc);
+  return async (endpoint) =>
+    etcdNetwork.connectReader({ endpoint, ...credentials, deadlineMs: callMsMax }, openGrpc);
 }
 
 export interface LeadershipTransfer<State> {

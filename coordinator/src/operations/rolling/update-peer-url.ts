@@ -1,7 +1,8 @@
 /** Updates a peer URL in etcd's member list. */
-import { connectEtcd, EtcdError } from '@etcd-agent/etcd';
+import { EtcdError } from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';
 import { etcdFailure } from '../../cluster/members/etcd-failure.js';
+import { etcdNetwork } from '../../cluster/members/etcd-network.js';
 import type { ClusterState } from '../../cluster/members/plan/member-states.js';
 import { findMemberEntry } from '../../cluster/members/plan/member-states.js';
 import type { AdminCredentials } from '../../cluster/members/probe-members.js';
@@ -21,7 +22,7 @@ export async function updateMemberPeerURL(
   if (entry === undefined || entry.peerURLs.join() === after.peerURL) return;
   // Skip learners, because in etcd before 3.5.31 and 3.6.12 a member update turns a learner into a voter.
   if (entry.role === 'learner') return;
-  const admin = await connectEtcd({
+  const admin = await etcdNetwork.connectEtcd({
     endpoint: healthyMember(state).endpoint,
     ...credentials,
     deadlineMs: 10_000,

@@ -6,15 +6,17 @@
  */
 
 import { ownKeyPrefix } from '@etcd-agent/etcd';
-import { acceptsConnections, observeUntil, systemClock } from '@etcd-agent/platform';
+import { observeUntil } from '@etcd-agent/platform';
 import type { NodeObservation } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import { stageCommand } from '../../base/advice/route.js';
 import { Failure } from '../../base/failure.js';
 import type { PhaseReport } from '../../base/progress.js';
+import { system } from '../../base/system.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { etcdNetwork } from '../../cluster/members/etcd-network.js';
 import { endpointsOf, Members } from '../../cluster/members/members.js';
 import type { AdminCredentials, ClusterView } from '../../cluster/members/probe-members.js';
 import type { ClusterRecord } from '../../store/state/records.js';
@@ -61,7 +63,7 @@ export interface VerifyOptions {
  */
 export async function verify(options: VerifyOptions): Promise<ClusterView> {
   const { nodeAddresses, links, record, credentials } = options;
-  const untilMs = systemClock.monotonicMs() + options.timeoutMs;
+  const untilMs = system.clock.monotonicMs() + options.timeoutMs;
   // Wait for the agents to set the initial cluster state to `existing` in etcd.conf. They do so as soon as a WAL
   // exists, long before a leader is elected, so this wait can overlap with the health checks.
   const flips = Promise.allSettled(links.map((link) => waitFlipped(link, untilMs)));
@@ -73,7 +75,7 @@ export async function verify(options: VerifyOptions): Promise<ClusterView> {
     // A leader election may have started after the test writes completed.
     const view = await members.waitUntilHealthy(
       healthy,
-      Math.max(untilMs, systemClock.monotonicMs() + tryMsMax),
+      Math.max(untilMs, system.clock.monotonicMs() + tryMsMax),
     );
     if (options.anyMembers === true) assertCluster(view, record);
     else assertMembers(view, record);
@@ -136,9 +138,9 @@ async function writableNodes(
 // Poll the port directly to avoid gRPC's reconnect backoff.
 async function waitPort({ address, clientPort, name }: NodeAddress, untilMs: number): Promise<void> {
   const listens = await observeUntil(
-    () => acceptsConnections(address, clientPort, tryMsMax),
+    () => etcdNetwork.acceptsConnections(address, clientPort, tryMsMax),
     (answer) => answer,
-    { clock: systemClock, everyMs: portMs, untilMs },
+    { clock: system.clock, everyMs: portMs, untilMs },
   );
   if (!listens) throw new Error(`etcd on ${name} is not listening on ${address} port ${clientPort}`);
 }
@@ -147,7 +149,7 @@ async function waitFlipped(link: NodeLink, untilMs: number): Promise<void> {
   const hasFlipped = ({ conf }: NodeObservation) =>
     conf.kind === 'present' && conf.initialClusterState === 'existing';
   const observed = await observeUntil(() => link.call('node.observe', { etcd: 'leave' }), hasFlipped, {
-    clock: systemClock,
+    clock: system.clock,
     everyMs: confMs,
     untilMs,
   });

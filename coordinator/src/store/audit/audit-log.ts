@@ -2,9 +2,9 @@
  * Parses the audit log into operations. The log is informational, so unreadable lines (truncated by a power failure or
  * written by a newer version) are counted and skipped.
  */
-import { lockHolder } from '@etcd-agent/platform';
 import * as z from 'zod';
 import { storedCommand } from '../../base/advice/coordinator.js';
+import { localDisk } from '../../base/local-disk.js';
 import type { StateDir } from '../state/state-dir.js';
 import { audit } from './audit.js';
 
@@ -95,7 +95,7 @@ export async function readAuditLog(state: StateDir): Promise<AuditLog> {
 
 /** Returns the description of the command that currently holds the state lock, if any. */
 export async function runningCommand(state: StateDir): Promise<string | undefined> {
-  return (await lockHolder(state.file('lock')))?.purpose;
+  return (await localDisk.lockHolder(state.file('lock')))?.purpose;
 }
 
 /**

@@ -2,8 +2,8 @@
  * Writes a multi-step command's plan, step outcomes and final result to the audit log. Each line is synced to disk
  * before the command continues, so the log shows how far an interrupted command got. See audit-log.ts for the parser.
  */
-import { randomUUID } from 'node:crypto';
 import { commandToStore } from '../../base/advice/coordinator.js';
+import { system } from '../../base/system.js';
 import type { StateDir } from '../state/state-dir.js';
 import { outcomeOf, userName } from './audit.js';
 
@@ -40,7 +40,7 @@ export async function beginOperation(
   state: Pick<StateDir, 'append'>,
   begin: OperationPlan,
 ): Promise<Operation> {
-  const { id = randomUUID(), resume, ...plan } = begin;
+  const { id = system.randomUUID(), resume, ...plan } = begin;
   const facts = { ...plan, ...(resume === undefined ? {} : { resume: commandToStore(resume) }) };
   const line = (entry: Readonly<Record<string, unknown>>) =>
     state.append(JSON.stringify({ at: new Date().toISOString(), operation: id, ...entry }), 'audit.jsonl');

@@ -9,6 +9,9 @@ import { agentServerName } from './plan/server-name.js';
 import { type ExternalSigningRequest, signExternally } from './signer/sign-externally.js';
 import type { SigningAuthority } from './signing-authority.js';
 
+/** The simulator replaces these properties, because work in the thread pool finishes at unpredictable times. */
+export const localSigner = { readRequest, issue };
+
 const linkUsages = ['signing', 'key encipherment', 'server auth', 'client auth'] as const;
 
 /** The lifetime of the coordinator's and agents' identity certificates. */
@@ -72,8 +75,8 @@ interface Issue extends Omit<IssueInput, 'publicKey'>, Pick<ExternalSigningReque
 async function issueFor({ name, request, ...input }: Issue): Promise<string> {
   const { signer } = input.authority;
   if (signer !== undefined) return signExternally(signer, input.authority, { ...input, name, request });
-  const { publicKey } = await readRequest(request);
-  return (await issue({ ...input, publicKey })) + input.authority.chain;
+  const { publicKey } = await localSigner.readRequest(request);
+  return (await localSigner.issue({ ...input, publicKey })) + input.authority.chain;
 }
 
 async function issueLink({

@@ -3,8 +3,8 @@
  * to this host, so it is not exported. It is only a hint, so an I/O error must never fail a command.
  */
 import { readFileSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import { localDisk } from '../../base/local-disk.js';
 import { StateDir } from './state-dir.js';
 
 const name = 'converge-file';
@@ -25,5 +25,5 @@ export async function rememberConvergeFile(stateDir: string, file: string): Prom
 }
 
 export async function forgetConvergeFile(stateDir: string): Promise<void> {
-  await rm(join(stateDir, name), { force: true }).catch(() => {});
+  await localDisk.rm(join(stateDir, name), { force: true }).catch(() => {});
 }

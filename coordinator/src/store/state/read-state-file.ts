@@ -1,5 +1,5 @@
-import { readFileSync, statSync } from 'node:fs';
-import { FileError, linuxFiles } from '@etcd-agent/platform';
+import { FileError } from '@etcd-agent/platform';
+import { localDisk } from '../../base/local-disk.js';
 
 const smallBytesMax = 256 * 1024;
 
@@ -9,14 +9,14 @@ const smallBytesMax = 256 * 1024;
  */
 export async function readStateFile(path: string): Promise<string | undefined> {
   try {
-    const entry = statSync(path, { throwIfNoEntry: false });
+    const entry = localDisk.statSync(path, { throwIfNoEntry: false });
     if (entry === undefined) return undefined;
-    if (entry.isFile() && entry.size <= smallBytesMax) return readFileSync(path, 'utf8');
+    if (entry.isFile() && entry.size <= smallBytesMax) return localDisk.readFileSync(path).toString();
   } catch {
     // `readText` reports the error.
   }
   try {
-    return await linuxFiles.readText(path);
+    return await localDisk.files.readText(path);
   } catch (error) {
     if (error instanceof FileError && error.missing) return undefined;
     throw error;

@@ -2,8 +2,7 @@
  * Maintains `snapshots.json`, the index of snapshots saved by this coordinator. The snapshot files themselves can be
  * stored anywhere.
  */
-import { stat } from 'node:fs/promises';
-import { FileError, lockHolder } from '@etcd-agent/platform';
+import { FileError } from '@etcd-agent/platform';
 import {
   instantSchema,
   nameSchema,
@@ -13,6 +12,7 @@ import {
 } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import { Failure } from '../../base/failure.js';
+import { localDisk } from '../../base/local-disk.js';
 import type { StateDir } from './state-dir.js';
 
 const fileName = 'snapshots.json';
@@ -47,7 +47,7 @@ export async function updateSnapshotIndex(
     const notes = change(await savedSnapshots(state));
     await state.writeJson(notes.slice(-notesMax), fileName);
   };
-  const isLocked = (await lockHolder(state.file('lock')))?.pid === process.pid;
+  const isLocked = (await localDisk.lockHolder(state.file('lock')))?.pid === process.pid;
   return isLocked ? write() : state.whileLocked(purpose, write);
 }
 
@@ -70,6 +70,6 @@ export async function tryUpdateSnapshotIndex(
 
 /** Whether the file still exists with the recorded size. Does not check its contents. */
 export async function snapshotFileExists({ file, bytes }: SavedSnapshotEntry): Promise<boolean> {
-  const status = await stat(file).catch(() => undefined);
+  const status = await localDisk.stat(file).catch(() => undefined);
   return status?.isFile() === true && status.size === bytes;
 }

@@ -4,11 +4,12 @@
  */
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { acquireLock, FileError, type FileLock, LockedError, linuxFiles } from '@etcd-agent/platform';
+import { FileError, type FileLock, LockedError } from '@etcd-agent/platform';
 import * as z from 'zod';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { ifNoExport, importExport, refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
+import { localDisk } from '../../base/local-disk.js';
 import { leftoversIn } from './leftovers.js';
 import { readStateFile } from './read-state-file.js';
 
@@ -73,7 +74,7 @@ export class StateDir {
     const state = await StateDir.existing(path);
     // Complete any interrupted commit by briefly acquiring the lock. If another process holds the lock, that process
     // completes the commit instead.
-    if (await linuxFiles.exists(state.file(commitFile)))
+    if (await localDisk.files.exists(state.file(commitFile)))
       await state
         .whileLocked('coordinator', async () => {})
         .catch((error: unknown) => {
@@ -85,7 +86,7 @@ export class StateDir {
   /** Like `open`, but never takes the lock. Throws Failure while a commit is incomplete. */
   static async openWithoutLock(path: string): Promise<StateDir> {
     const state = await StateDir.existing(path);
-    if (!(await linuxFiles.exists(state.file(commitFile)))) return state;
+    if (!(await localDisk.files.exists(state.file(commitFile)))) return state;
     throw new Failure({
       exit: 'failed',
       what: `a write to ${path} is incomplete`,
@@ -96,7 +97,7 @@ export class StateDir {
 
   private static async existing(path: string): Promise<StateDir> {
     const state = new StateDir(path);
-    const status = await linuxFiles.stat(state.file('cluster.yaml'));
+    const status = await localDisk.files.stat(state.file('cluster.yaml'));
     if (status.kind === 'denied') {
       throw new Failure({
         exit: 'failed',
@@ -119,7 +120,7 @@ export class StateDir {
    */
   static async create(path: string, purpose: string): Promise<{ state: StateDir; lock: StateLock }> {
     await leftoversIn(path);
-    await linuxFiles.makeDirectory(path, { mode: 0o700 });
+    await localDisk.files.makeDirectory(path, { mode: 0o700 });
     const state = new StateDir(path);
     const lock = await state.lock(purpose);
     try {
@@ -190,7 +191,7 @@ export class StateDir {
 
   private async acquire(purpose: string): Promise<FileLock> {
     try {
-      const lock = await acquireLock(this.file('lock'), purpose);
+      const lock = await localDisk.acquireLock(this.file('lock'), purpose);
       lockedPaths.add(this.path);
       await completeCommit(this);
       return lock;
@@ -208,7 +209,7 @@ export class StateDir {
   }
 
   async makeDirectory(...parts: string[]): Promise<void> {
-    await linuxFiles.makeDirectory(this.file(...parts), { mode: 0o700 });
+    await localDisk.files.makeDirectory(this.file(...parts), { mode: 0o700 });
   }
 
   text(...parts: string[]): Promise<string | undefined> {
@@ -216,24 +217,24 @@ export class StateDir {
   }
 
   async write(text: string, ...parts: string[]): Promise<void> {
-    await linuxFiles.writeAtomic(this.file(...parts), text, secret);
+    await localDisk.files.writeAtomic(this.file(...parts), text, secret);
   }
 
   async append(line: string, ...parts: string[]): Promise<void> {
-    await linuxFiles.appendDurable(this.file(...parts), line, secret);
+    await localDisk.files.appendDurable(this.file(...parts), line, secret);
   }
 
   async remove(...parts: string[]): Promise<void> {
-    await linuxFiles.remove(this.file(...parts));
+    await localDisk.files.remove(this.file(...parts));
   }
 
   async move(from: readonly string[], to: readonly string[]): Promise<void> {
-    await linuxFiles.move(this.file(...from), this.file(...to));
+    await localDisk.files.move(this.file(...from), this.file(...to));
   }
 
   async names(...parts: string[]): Promise<readonly string[]> {
-    const status = await linuxFiles.stat(this.file(...parts));
-    return status.kind === 'directory' ? linuxFiles.list(this.file(...parts)) : [];
+    const status = await localDisk.files.stat(this.file(...parts));
+    return status.kind === 'directory' ? localDisk.files.list(this.file(...parts)) : [];
   }
 
   /** Reads and validates a JSON file. Throws Failure if the file is corrupt. */

@@ -1,5 +1,5 @@
 /** Reads and validates a topology and the cfssl files it references, reporting all problems together. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { cipherSuiteProblems } from '@etcd-agent/etcd';
 import {
@@ -13,6 +13,7 @@ import {
 import { decodeText, dotted, type Path, type Problem, readStrictYaml } from '@etcd-agent/strict-yaml';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
+import { localDisk } from '../../base/local-disk.js';
 import { checkTopology } from './check.js';
 import { type CfsslFiles, type OwnCa, type PkiSettings, pkiSettings } from './schema/pki-settings.js';
 import { type TopologyFile, topologySchema } from './schema/schema.js';
@@ -144,7 +145,7 @@ function readText(path: string): string {
 
 function readBytes(path: string): Buffer {
   try {
-    return readFileSync(path);
+    return localDisk.readFileSync(path);
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? 'unknown';
     throw new Failure(

@@ -4,30 +4,34 @@ import { parseEnvFile, quoteEnvValue, replaceValues } from './env-file.js';
 
 const valuesOf = (text: string) => Object.fromEntries(parseEnvFile(text).values);
 
-/** Fragments that are tricky to parse in combination. Any text built from them must survive an edit. */
-const trickyText = fc
-  .array(
-    fc.constantFrom(
-      'A',
-      'B',
-      '=',
-      '"',
-      "'",
-      '\\',
-      '\n',
-      '\r\n',
-      ' ',
-      '\t',
-      '#',
-      ';',
-      'x',
-      '$',
-      'STATE="new"\n',
-      'STATE=1',
-    ),
-    { maxLength: 40 },
-  )
-  .map((pieces) => pieces.join(''));
+/** Statements that do not assign STATE, although some appear to, and some are malformed. */
+const otherStatement = fc.constantFrom(
+  '',
+  ' \t',
+  'A=',
+  'A=it"s',
+  'A=$STATE',
+  'A=STATE=1',
+  'A="x\nSTATE=1\n"',
+  'A="\\"\nSTATE=1"',
+  "A='x\nSTATE=1\\'",
+  'A=x\\\nSTATE=1',
+  'A=x\\\\',
+  '#STATE="1',
+  " ;STATE='1",
+  'STATE',
+  'STATES=1',
+  'export STATE=1',
+  '="',
+);
+const space = fc.constantFrom('', ' ', '\t');
+const oldValue = fc.constantFrom('new', '"new"', "'n'ew", '"a" "b"', '"a\nB=1"', 'a\\\nb', '"\\""', 'a # b');
+
+/** An assignment to STATE, before and after its value is replaced. */
+const assignment = fc.tuple(space, space, oldValue, space).map(([indent, gap, value, trailing]) => ({
+  before: `${indent}STATE${gap}=${gap}${value}${trailing}`,
+  after: `${indent}STATE${gap}=${gap}"existing"${trailing}`,
+}));
 
 describe('environment files', () => {
   it.each([
@@ -109,20 +113,23 @@ describe('environment files', () => {
     },
   );
 
-  it('replacing a value in arbitrary text changes only that variable', () => {
+  it('replacing a value among any other statements changes only that variable', () => {
+    const unchanged = otherStatement.map((text) => ({ before: text, after: text }));
+    const statements = fc.array(fc.oneof(unchanged, assignment));
     fc.assert(
-      fc.property(trickyText, trickyText, (before, after) => {
-        const text = `${before}\nSTATE="new"\n${after}`;
-        const old = parseEnvFile(text);
-        fc.pre(old.values.has('STATE'));
-        const edited = replaceValues(text, { STATE: 'existing' });
-        const now = parseEnvFile(edited);
-        expect(Object.fromEntries(now.values)).toEqual({
-          ...Object.fromEntries(old.values),
-          STATE: 'existing',
-        });
-        expect(outsideOf('STATE', edited)).toEqual(outsideOf('STATE', text));
-      }),
+      fc.property(
+        statements,
+        assignment,
+        statements,
+        fc.constantFrom('\n', '\r\n'),
+        (head, middle, tail, newline) => {
+          const all = [...head, middle, ...tail];
+          const text = all.map(({ before }) => before).join(newline);
+          expect(replaceValues(text, { STATE: 'existing' })).toBe(
+            all.map(({ after }) => after).join(newline),
+          );
+        },
+      ),
       { numRuns: 2_000 },
     );
   });
@@ -131,15 +138,3 @@ describe('environment files', () => {
     expect(() => replaceValues('#STATE=new\nA=1\n', { STATE: 'existing' })).toThrow(/missing.*STATE/);
   });
 });
-
-/** Returns the parts of the text that surround a variable's values. */
-function outsideOf(key: string, text: string): string[] {
-  const pieces: string[] = [];
-  let kept = 0;
-  for (const line of parseEnvFile(text).lines) {
-    if (line.kind !== 'assignment' || line.key !== key) continue;
-    pieces.push(text.slice(kept, line.start));
-    kept = line.end;
-  }
-  return [...pieces, text.slice(kept)];
-}

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { makeCertificates } from '../real-etcd/certificates.js';
 import { clusterToken, startCluster, waitForHealthyMember } from '../real-etcd/cluster.js';
-import { etcdBinary, presentVersions } from '../real-etcd/processes.js';
+import { etcdBinary, rotatingVersions } from '../real-etcd/processes.js';
 import { withOverlay } from './append-entries.js';
 import { editSnapshot } from './edit-snapshot.js';
 
@@ -16,7 +16,7 @@ for (const [name, text] of Object.entries(certificates.client))
   writeFileSync(join(root, `ctl-${name}`), text);
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-it.each(presentVersions('3.3.25', '3.4.23', '3.5.30', '3.6.18', '3.7.5'))(
+it.each(rotatingVersions('3.3.25', '3.4.23', '3.5.30', '3.6.18', '3.7.5'))(
   'an edited snapshot has the same history as the equivalent transaction on etcd %s',
   async (version) => {
     const dir = mkdtempSync(join(root, version));

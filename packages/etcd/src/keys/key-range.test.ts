@@ -1,13 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import {
-  applicationKeyRanges,
-  compareKeys,
-  isInRange,
-  type KeyRange,
-  keyAfter,
-  prefixRange,
-} from './key-range.js';
+import { applicationKeyRanges, isInRange, type KeyRange, keyAfter, prefixRange } from './key-range.js';
 
 const bytes = (...values: number[]) => Uint8Array.of(...values);
 const key = fc.uint8Array({ minLength: 1, maxLength: 4 });
@@ -16,7 +9,7 @@ const boundaryKey = fc
   .array(fc.oneof(fc.constantFrom(0, 0xfe, 0xff), fc.nat(255)), { maxLength: 4 })
   .map((each) => bytes(...each));
 const startsWith = (text: Uint8Array, prefix: Uint8Array) =>
-  compareKeys(text.subarray(0, prefix.length), prefix) === 0;
+  Buffer.compare(text.subarray(0, prefix.length), prefix) === 0;
 
 it.each<[string, Uint8Array, KeyRange]>([
   ['a text prefix', Buffer.from('/a'), { from: Buffer.from('/a'), end: Buffer.from('/b') }],
@@ -46,13 +39,13 @@ it('a key is in a prefix range if and only if it starts with the prefix', () => 
 it('no key sorts between a key and its successor', () => {
   fc.assert(
     fc.property(key, key, (one, other) => {
-      expect(compareKeys(other, one) > 0).toBe(compareKeys(other, keyAfter(one)) >= 0);
+      expect(Buffer.compare(other, one) > 0).toBe(Buffer.compare(other, keyAfter(one)) >= 0);
     }),
   );
 });
 
 it('application key ranges cover each requested key once and exclude /etcd-agent/', () => {
-  const own = prefixRange(Buffer.from('/etcd-agent/'));
+  const own = Buffer.from('/etcd-agent/');
   const near = fc.constantFrom(
     '',
     '/',
@@ -73,8 +66,8 @@ it('application key ranges cover each requested key once and exclude /etcd-agent
       fc.pre(wanted.length > 0);
       const ranges = prefixes.map(prefixRange);
       const found = applicationKeyRanges(ranges).filter((range) => isInRange(wanted, range)).length;
-      const isRequested = ranges.some((range) => isInRange(wanted, range));
-      expect(found).toBe(isRequested && !isInRange(wanted, own) ? 1 : 0);
+      const isRequested = prefixes.some((prefix) => startsWith(wanted, prefix));
+      expect(found).toBe(isRequested && !startsWith(wanted, own) ? 1 : 0);
     }),
     { numRuns: 2_000 },
   );

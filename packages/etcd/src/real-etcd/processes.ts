@@ -25,6 +25,14 @@ export function presentVersions(...versions: readonly string[]): readonly string
   return listed.size > 0 ? versions.filter((version) => listed.has(version)) : versions;
 }
 
+/** Selects every third installed version, at an offset that depends on the rotation of the test run. */
+export function rotatingVersions(...versions: readonly string[]): readonly string[] {
+  const present = presentVersions(...versions);
+  const stride = Math.min(3, present.length);
+  const rotation = Number(process.env.ETCD_AGENT_TEST_ROTATION ?? 0);
+  return present.filter((_, index) => index % stride === rotation % stride);
+}
+
 /** Finds the binaries of an etcd version. Throws if they are not installed, so that a test cannot pass without them. */
 export function etcdBinary(version: string): EtcdBinary {
   const found = readIndex().find((each) => each.version === version);
@@ -89,8 +97,10 @@ export class EtcdProcess {
 }
 
 /** Number of ports per test worker. Each worker has its own range so that test files can run concurrently. */
-const portsOfWorker = 2_700;
-const lowest = 21_000 + portsOfWorker * ((Number(process.env.VITEST_POOL_ID ?? 1) - 1) % 4);
+const portsOfWorker = 2_500;
+/** The job queue gives each concurrent job its own first port. */
+const firstPort = Number(process.env.ETCD_AGENT_TEST_PORTS ?? 21_000);
+const lowest = firstPort + portsOfWorker * ((Number(process.env.VITEST_POOL_ID ?? 1) - 1) % 4);
 
 /** Finds currently free ports on 127.0.0.1, below the kernel's ephemeral range. */
 export async function freePorts(count: number): Promise<number[]> {

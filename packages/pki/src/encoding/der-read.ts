@@ -68,6 +68,7 @@ export function oidText(tlv: Tlv | undefined): string {
   let value = 0;
   for (const [index, byte] of content.entries()) {
     if (value > 2 ** 45) throw new DerError('an OID component is too large');
+    if (value === 0 && byte === 0x80) throw new DerError('an OID is not minimally encoded');
     value = value * 128 + (byte & 0x7f);
     if (byte & 0x80) {
       if (index === content.length - 1) throw new DerError('an OID is truncated');

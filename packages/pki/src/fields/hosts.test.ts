@@ -120,7 +120,11 @@ describe('IP addresses', () => {
           bytes.fill(0, from, to);
           const text = formatIp(bytes);
           expect(text).toBe(new URL(`http://[${text}]`).hostname.slice(1, -1));
-          expect(Buffer.from(parseIp(text) ?? [])).toEqual(Buffer.from(parseIp(formatIp(parseIp(text)!))!));
+          // An IPv4-mapped address is parsed as IPv4.
+          const expected = Buffer.from(bytes)
+            .toString('hex')
+            .replace(/^0{20}ffff/, '');
+          expect(Buffer.from(parseIp(text)!).toString('hex')).toBe(expected);
           expect(isIP(text)).toBe(6);
         },
       ),

@@ -106,8 +106,10 @@ function asciiText(bytes: Buffer): string {
 function readNamedBits(value: Buffer | undefined): number[] {
   if (value === undefined) return [];
   const { content } = readSingleTlv(value, tags.bitString);
+  const unusedBits = content[0];
+  if (unusedBits === undefined || unusedBits > 7) throw new DerError('a bit string has invalid padding');
   const bytes = content.subarray(1);
-  return Array.from({ length: bytes.length * 8 }, (_, bit) => bit).filter(
+  return Array.from({ length: bytes.length * 8 - unusedBits }, (_, bit) => bit).filter(
     (bit) => bytes[bit >> 3]! & (0x80 >> (bit & 7)),
   );
 }
@@ -119,7 +121,10 @@ function readOids(value: Buffer | undefined): string[] {
 function readPathLength(value: Buffer | undefined): number | undefined {
   if (value === undefined) return undefined;
   const length = children(readSingleTlv(value, tags.sequence)).find((part) => part.tag === tags.integer);
-  return length === undefined ? undefined : length.content.readUIntBE(0, Math.min(length.content.length, 6));
+  if (length === undefined) return undefined;
+  const first = length.content[0];
+  if (first === undefined || first >= 0x80) throw new DerError('the path length is empty or negative');
+  return Number(`0x${length.content.toString('hex')}`);
 }
 
 function readKeyId(value: Buffer | undefined): Buffer | undefined {

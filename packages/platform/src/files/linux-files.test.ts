@@ -11,9 +11,10 @@ import {
   utimesSync,
   writeFileSync,
 } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { removeTranspiledSources, runChildProgram } from '../testing/child-program.js';
 import { temporaryDirectory } from '../testing/scratch.js';
 import { FileError } from './file-error.js';
@@ -32,6 +33,23 @@ test('a written file has the given content and mode, regardless of the umask', a
   await files.writeAtomic(path, new Uint8Array([0x32]), { mode: 0o600 });
   expect(await files.readText(path)).toBe('2');
   expect(statSync(path).mode & 0o7777).toBe(0o600);
+});
+
+test('an atomic write syncs the new content before the rename, and the directory after it', async () => {
+  const path = join(temporaryDirectory(), 'journal');
+  writeFileSync(path, 'old');
+  const handle = await open(path);
+  await handle.close();
+  const syncs: string[] = [];
+  const prototype: FileHandle = Object.getPrototypeOf(handle);
+  const spy = vi.spyOn(prototype, 'sync').mockImplementation(async function (this: FileHandle) {
+    const status = await this.stat();
+    const synced = status.isDirectory() ? 'the directory' : `${status.size} bytes`;
+    syncs.push(`${synced} while the file is ${readFileSync(path, 'utf8')}`);
+  });
+  onTestFinished(() => spy.mockRestore());
+  await files.writeAtomic(path, 'replaced', { mode: 0o600 });
+  expect(syncs).toEqual(['8 bytes while the file is old', 'the directory while the file is replaced']);
 });
 
 test('a write with a fixed temporary name replaces a leftover without following it', async () => {

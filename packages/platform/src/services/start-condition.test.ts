@@ -93,6 +93,14 @@ function conditionBySystemd(unit: EtcdUnit, variables?: Record<string, string>):
   return runHooks(unit, 'ExecStartPre', variables) ? 'met' : 'unmet';
 }
 
+test('etcd does not start if a read error prevents comparing its WAL with the verified one', async () => {
+  const { unit, markDiskVerified } = world();
+  await markDiskVerified();
+  const failingDisk = { ...linuxFiles, readRange: () => Promise.reject(new Error('EIO')) };
+  expect((await startCondition(linuxFiles, unit, async () => bootId)).kind).toBe('met');
+  expect((await startCondition(failingDisk, unit, async () => bootId)).kind).toBe('unmet');
+});
+
 type World = ReturnType<typeof world>;
 
 test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([

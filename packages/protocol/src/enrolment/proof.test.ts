@@ -40,7 +40,7 @@ describe('the HMAC proof that a party knows the join token', () => {
   it("from the coordinator cannot be reflected as the agent's proof, even for the same hash", () => {
     fc.assert(
       fc.property(hashes, (hash) => {
-        expect(proofsEqual(coordinatorProof(key, context, hash), agentProof(key, context, hash))).toBe(false);
+        expect(coordinatorProof(key, context, hash)).not.toBe(agentProof(key, context, hash));
       }),
     );
   });
@@ -65,7 +65,7 @@ describe('the HMAC proof that a party knows the join token', () => {
       fc.assert(
         fc.property(inputs, inputs, (left, right) => {
           const [a, b] = [left, right].map(([cluster, node, hash]) => proof(key, { cluster, node }, hash));
-          expect(proofsEqual(a!, b!)).toBe(left.join(' ') === right.join(' '));
+          expect(a === b).toBe(left.join(' ') === right.join(' '));
         }),
       );
       const own = proof(key, context, caHash);

@@ -3,10 +3,9 @@ import * as z from 'zod';
 import { defineMethods } from '../rpc/method-table.js';
 import { instantSchema, sha256Schema } from '../schemas/scalars.js';
 import { snapshotNameSchema, storedSnapshotSchema, storedSnapshotsMax } from '../schemas/spec/snapshots.js';
+import { timers } from '../timers.js';
 
 export const historyLimits = {
-  /** A longer lag makes `status` degraded. */
-  lagMsMax: 60_000,
   changesMax: 1_000,
   /** Longer keys and values are truncated in a listing. */
   keyBytesMax: 1024,
@@ -47,7 +46,7 @@ const archiveStatusSchema = z.strictObject({
 export type ArchiveStatus = z.infer<typeof archiveStatusSchema>;
 
 export function isArchiveDegraded({ lagMs, problem }: Pick<ArchiveStatus, 'lagMs' | 'problem'>): boolean {
-  return lagMs > historyLimits.lagMsMax || isArchiveUnrestorable(problem);
+  return lagMs > timers.archiveLagMsMax || isArchiveUnrestorable(problem);
 }
 
 export function isArchiveUnrestorable(problem: ArchiveStatus['problem']): boolean {

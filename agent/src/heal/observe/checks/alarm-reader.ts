@@ -3,10 +3,9 @@
  * response, so on those versions the agent polls the alarm list.
  */
 import type { Alarm } from '@etcd-agent/etcd';
+import { timers } from '@etcd-agent/protocol';
 import { type Observation, readAlarms } from '../cluster/observe-cluster.js';
 
-/** Alarm polling interval for etcd 3.3 and earlier. It is long because each poll writes to the raft log. */
-const untoldMs = 60_000;
 /** Polling interval while an alarm is active. Kept short so that the agent quickly detects when the alarm clears. */
 const activeMs = 3_000;
 
@@ -24,7 +23,7 @@ export class AlarmReader {
       this.last = undefined;
       return [];
     }
-    if (this.last === undefined || nowMs - this.last.atMs >= (isActive ? activeMs : untoldMs))
+    if (this.last === undefined || nowMs - this.last.atMs >= (isActive ? activeMs : timers.alarmPollMs))
       this.last = { atMs: nowMs, alarms: await readAlarms(endpoints) };
     return this.last.alarms;
   }

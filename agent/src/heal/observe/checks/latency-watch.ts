@@ -2,7 +2,7 @@
  * Samples the local member's latency. Each sample begins with the durations of a poll that the healing loop makes
  * anyway. etcd's metrics are read in the background, and only if the member has written or looks slow.
  */
-import type { MemberLatency, MemberSpec } from '@etcd-agent/protocol';
+import { type MemberLatency, type MemberSpec, timers } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
 import type { StoredIdentity } from '../../../host/state/store.js';
 import {
@@ -28,7 +28,7 @@ import {
   type Sample,
   singleReadMs,
 } from '../../plan/latency/measure.js';
-import { sustainedMs, withReading } from '../../plan/latency/readings.js';
+import { withReading } from '../../plan/latency/readings.js';
 import type { LatencyFacts } from '../../plan/observed-state.js';
 import { type Credentials, observeTimeoutMs } from '../cluster/etcd-clients.js';
 import type { EndpointObservation, Observation } from '../cluster/observe-cluster.js';
@@ -120,7 +120,7 @@ export class LatencyWatch {
     return {
       isLeader: watched.isLeader,
       figures: latestFigures(history, nowMs),
-      delayMs: isAlive && nowMs - watched.sinceMs >= sustainedMs ? ownDelayMs(history, nowMs) : null,
+      delayMs: isAlive && nowMs - watched.sinceMs >= timers.sustainedMs ? ownDelayMs(history, nowMs) : null,
       slow:
         verdict === undefined || !isAlive
           ? null

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import type { ObservedState } from '../observed-state.js';
 import { planHeal } from '../plan-heal.js';
 import { cluster, id, member, observed } from '../testdata/observed-states.js';
-import { data, waits } from '../testdata/plan-assertions.js';
-import { guardFlapping, guardForecast, type KnownClusterFacts } from './guards.js';
+import { data, me, waits } from '../testdata/plan-assertions.js';
+import { guardAdd, guardFlapping, guardForecast, type KnownClusterFacts } from './guards.js';
 
 const stepOf = (state: ObservedState) => planHeal(state).decision?.step;
 
@@ -78,5 +78,20 @@ describe('a disconnected member that would block adding a member', () => {
         `: coordinator member remove etcd3; eval "\\$\\(coordinator env\\)"; etcdctl member remove ${id(4)}$`,
       ),
     );
+  });
+});
+
+describe('a member is added only if the cluster has quorum before that member starts', () => {
+  it.each([
+    { role: 'voter', voters: [0], healthy: [0], ok: false },
+    { role: 'voter', voters: [0, 1], healthy: [0, 1], ok: true },
+    { role: 'voter', voters: [0, 1, 3], healthy: [0, 1], ok: false },
+    { role: 'voter', voters: [0, 1, 3, 4], healthy: [0, 1, 3], ok: true },
+    { role: 'learner', voters: [0], healthy: [0], ok: true },
+    { role: 'learner', voters: [0, 1], healthy: [0], ok: false },
+    { role: 'learner', voters: [0, 1, 3], healthy: [0, 1], ok: true },
+  ])('a $role may join $voters if $healthy are healthy: $ok', ({ role, voters, healthy, ok }) => {
+    const state = observed({ me: me({ learners: role === 'learner' }) });
+    expect(guardAdd(cluster(voters, healthy), state, id(2)).every((guard) => guard.ok)).toBe(ok);
   });
 });

@@ -1,4 +1,5 @@
 /** A series of readings of one figure, and the test that separates a lasting excess from a spike. */
+import { timers } from '@etcd-agent/protocol';
 
 export interface Reading {
   readonly atMs: number;
@@ -8,8 +9,6 @@ export interface Reading {
 /** Oldest first. An interval without a measurement, such as one without a sync, has no reading. */
 export type Readings = readonly Reading[];
 
-/** How long a figure must exceed its limit, and the period over which members are compared. */
-export const sustainedMs = 30_000;
 /** A reading says nothing about the present after this time. It allows for an application that rarely writes. */
 const currentMs = 60_000;
 /** This many readings in a row begin or end an excess. */
@@ -28,7 +27,7 @@ export function latest(readings: Readings, nowMs: number): number | undefined {
 
 /** Returns the median of the last 30 s, or else the latest reading. */
 export function typical(readings: Readings, nowMs: number): number | undefined {
-  return median(readings.filter(({ atMs }) => nowMs - atMs <= sustainedMs)) ?? latest(readings, nowMs);
+  return median(readings.filter(({ atMs }) => nowMs - atMs <= timers.sustainedMs)) ?? latest(readings, nowMs);
 }
 
 export interface Excess {
@@ -55,7 +54,7 @@ export function sustainedExcess(readings: Readings, limit: number, nowMs: number
   }
   if (above.length < confirmations || above.length <= below) return undefined;
   const sinceMs = above[0]!.atMs;
-  if (above.at(-1)!.atMs - sinceMs < sustainedMs) return undefined;
+  if (above.at(-1)!.atMs - sinceMs < timers.sustainedMs) return undefined;
   return { sinceMs, value: median(above.slice(-confirmations))! };
 }
 

@@ -2,7 +2,7 @@
  * Rules that start or restart the local etcd and restore its files. Member replacement is handled in
  * rejoin-evidence.ts.
  */
-import { type Evidence, timeText, type WaitName, type WaitRule } from '@etcd-agent/protocol';
+import { type Evidence, timers, timeText, type WaitName, type WaitRule } from '@etcd-agent/protocol';
 import {
   isEtcdRunning,
   isIsolated,
@@ -30,11 +30,6 @@ const askMsMax = 5_000;
  * indefinitely.
  */
 const unaskedMsMax = 5 * 60_000;
-/**
- * If only some agents have responded, how long to wait for the rest before starting etcd. The missing agents may be the
- * only ones with a record of this member's latest writes.
- */
-const someUnaskedMsMax = 60_000;
 const backoffMsMax = 60_000;
 /** If I/O pressure exceeds this percentage and etcd is unresponsive, the disk is assumed to be the cause. */
 const ioPressureMax = 60;
@@ -220,7 +215,7 @@ function asksOn(observed: ObservedState): { readonly forMs: number; readonly why
   const inAllMs = unaskedMsMax - (durations.unasked ?? 0);
   if (alone) return wait(inAllMs, 'no agent is responding, and no quorum is reachable');
   return wait(
-    Math.min(someUnaskedMsMax - (durations.someUnasked ?? 0), inAllMs),
+    Math.min(timers.someUnaskedMsMax - (durations.someUnasked ?? 0), inAllMs),
     `no quorum is reachable; still waiting for ${namesOf(silent)}, which may have a record of this member's latest writes`,
   );
 }

@@ -3,12 +3,14 @@
  * before renaming it into place. Removes the partial file on failure.
  */
 import { join } from 'node:path';
-import { connectSnapshots, EtcdError, type SnapshotClient, SnapshotDigest } from '@etcd-agent/etcd';
-import { FileError, grpcStream, linuxFiles, PartialFile } from '@etcd-agent/platform';
+import { EtcdError, type SnapshotClient, SnapshotDigest } from '@etcd-agent/etcd';
+import { FileError, grpcStream } from '@etcd-agent/platform';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusals } from '../../../base/advice/refusals.js';
 import type { Remedy } from '../../../base/failure.js';
 import { Failure } from '../../../base/failure.js';
+import { type GrowingFile, localDisk } from '../../../base/local-disk.js';
+import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
 import type { AdminCredentials } from '../../../cluster/members/probe-members.js';
 import { backendOf } from './snapshot-file.js';
 
@@ -44,7 +46,10 @@ export interface SavedSnapshot {
 /** Saves a snapshot of one member's local data. Does not require quorum. Throws Failure on error. */
 export async function saveSnapshot(order: SaveSnapshotRequest): Promise<SavedSnapshot> {
   const { endpoint, credentials } = order;
-  const client = await connectSnapshots({ endpoint, ...credentials, deadlineMs: callMsMax }, grpcStream);
+  const client = await etcdNetwork.connectSnapshots(
+    { endpoint, ...credentials, deadlineMs: callMsMax },
+    grpcStream,
+  );
   try {
     return await downloadSnapshot(client, order);
   } finally {
@@ -62,10 +67,10 @@ export async function downloadSnapshot(
   const { node, directory } = order;
   const at = new Date().toISOString();
   const part = join(directory, `.${order.nameOf('unknown')}.part`);
-  let growing: PartialFile | undefined;
+  let growing: GrowingFile | undefined;
   try {
     const digest = new SnapshotDigest();
-    growing = await PartialFile.begin(part, (block) => digest.update(block));
+    growing = await localDisk.beginPartialFile(part, (block) => digest.update(block));
     await receive(client.snapshot(stallMsMax, order.signal), growing, order);
     await growing.sync();
     const { seal, ...sum } = digest.sum();
@@ -88,7 +93,7 @@ export async function downloadSnapshot(
 
 async function receive(
   chunks: ReturnType<SnapshotClient['snapshot']>,
-  growing: PartialFile,
+  growing: GrowingFile,
   { directory, onProgress }: Download,
 ): Promise<void> {
   let received = 0;
@@ -108,7 +113,7 @@ const interrupted = new Failure({ exit: 'interrupted', what: 'interrupted; the p
  * other programs.
  */
 async function assertFreeSpace(directory: string, bytes: number): Promise<void> {
-  const free = await linuxFiles.freeBytes(directory);
+  const free = await localDisk.files.freeBytes(directory);
   if (free > bytes) return;
   throw new Failure({
     exit: 'failed',

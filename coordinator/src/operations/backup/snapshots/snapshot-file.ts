@@ -1,6 +1,4 @@
 /** Checks a local snapshot file's integrity, and reads its revision and source cluster. */
-import { readSync } from 'node:fs';
-import { open, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import {
@@ -14,12 +12,13 @@ import {
   replayMemberName,
   SnapshotDigest,
 } from '@etcd-agent/etcd';
-import { readChunks } from '@etcd-agent/platform';
 import { snapshotBytesMax } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusals } from '../../../base/advice/refusals.js';
 import { shellWord } from '../../../base/advice/shell-word.js';
 import { Failure } from '../../../base/failure.js';
+import { localDisk } from '../../../base/local-disk.js';
+import { system } from '../../../base/system.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 
 /** The longest time that reads keep the event loop from serving connections and signals. */
@@ -43,7 +42,7 @@ export async function checkSnapshotFile(
   look: (chunk: Uint8Array) => void = () => {},
 ): Promise<SnapshotFile> {
   const path = resolve(file);
-  const status = await stat(path).catch(() => undefined);
+  const status = await localDisk.stat(path).catch(() => undefined);
   if (status?.isDirectory() === true)
     throw new Failure({
       exit: 'usage',
@@ -62,7 +61,7 @@ export async function checkSnapshotFile(
       what: `${path} is too large to be a snapshot (${status.size} bytes)`,
     });
   const digest = new SnapshotDigest();
-  await readChunks(path, (chunk) => {
+  await localDisk.readChunks(path, (chunk) => {
     digest.update(chunk);
     look(chunk);
   });
@@ -85,17 +84,17 @@ export function backendOf(path: string): Promise<Backend> {
  * corrupt.
  */
 export async function readSnapshot<T>(path: string, read: (readAt: ReadAt) => Promise<T>): Promise<T> {
-  const handle = await open(path, 'r');
-  let yieldedAt = performance.now();
+  const handle = await localDisk.open(path, 'r');
+  let yieldedAt = system.clock.monotonicMs();
   try {
     // A scan reads one page at a time, and the thread pool would take longer than the reads.
     return await read(async (offset, length) => {
-      if (performance.now() - yieldedAt > blockMsMax) {
+      if (system.clock.monotonicMs() - yieldedAt > blockMsMax) {
         await setImmediate();
-        yieldedAt = performance.now();
+        yieldedAt = system.clock.monotonicMs();
       }
       const buffer = Buffer.allocUnsafe(length);
-      return buffer.subarray(0, readSync(handle.fd, buffer, 0, length, offset));
+      return buffer.subarray(0, localDisk.readSync(handle.fd, buffer, 0, length, offset));
     });
   } catch (error) {
     if (error instanceof BoltError) throw damaged(path, error.message);

@@ -1,10 +1,11 @@
 /** Saves a snapshot, preferably from a follower, and verifies it with a test restore on an agent. */
-import { stat } from 'node:fs/promises';
 import { basename, dirname, resolve } from 'node:path';
 import { sizeText } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
+import { localDisk } from '../../../base/local-disk.js';
 import { byPercent, type Progress } from '../../../base/progress.js';
+import { system } from '../../../base/system.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { type SavedSnapshotEntry, tryUpdateSnapshotIndex } from '../../../store/state/saved-snapshots.js';
@@ -65,7 +66,7 @@ export async function verifyTakenSnapshot(
   progress: Progress,
 ): Promise<TakenSnapshot> {
   const { on, content } = await testRestoreFromFile(cluster, taken.file, { rather: taken.node }, progress);
-  const verified = { at: new Date().toISOString(), on, content };
+  const verified = { at: system.clock.now().toISOString(), on, content };
   const { source, unlisted: _, ...snapshot } = taken;
   return { ...snapshot, source, verified, ...(await note(cluster, { ...snapshot, verified })) };
 }
@@ -116,10 +117,13 @@ export async function snapshotTarget(
 }
 
 function named(cluster: string): (revision: string) => string {
-  const time = `${new Date().toISOString().replace(/[-:]|\.\d+/g, '')}`;
+  const time = `${system.clock
+    .now()
+    .toISOString()
+    .replace(/[-:]|\.\d+/g, '')}`;
   return (revision) => `${cluster}-${time}-rev${revision}.snapshot.db`;
 }
 
 function statusOf(path: string) {
-  return stat(path).catch(() => undefined);
+  return localDisk.stat(path).catch(() => undefined);
 }

@@ -25,6 +25,7 @@ import { checkEtcdFile, storeEtcdFile } from '../../install-etcd/etcd-file.js';
 import { checkNames } from '../../rehearsal/check-names.js';
 import { rehearse } from '../../rehearsal/rehearse.js';
 import { clientNotes, clientsOf } from '../../rolling/connected-clients.js';
+import { undeliveredRollout } from '../../rolling/member-update.js';
 import { observeRestarts } from '../../rolling/observe-restarts.js';
 import { outageText } from '../../rolling/plan/check-restarts.js';
 import type { Change, Confirmation, Scope } from '../../runner/change.js';
@@ -263,6 +264,7 @@ async function observeApply(
       ...facts,
       plaintextUsers,
       lostSpec: nodesWithLostSpec(record, reached),
+      undelivered: await undeliveredRollout(record, reached),
       absent: names.filter((name) => !enrolled.has(name)),
     },
     clientNotes: [

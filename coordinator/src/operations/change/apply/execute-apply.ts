@@ -2,8 +2,9 @@
  * Executes an `apply` plan on a running cluster. The topology is stored last, so that a rerun after an interruption
  * still detects the changes.
  */
-import { observeUntil, systemClock } from '@etcd-agent/platform';
+import { observeUntil } from '@etcd-agent/platform';
 import type { CommandContext } from '../../../base/context.js';
+import { system } from '../../../base/system.js';
 import type { FailedAgent } from '../../../cluster/agents/ask-agents.js';
 import { ensureLogin, removeLogin } from '../../../cluster/auth/etcd-login.js';
 import type { Reached } from '../../../cluster/link/connect.js';
@@ -117,9 +118,9 @@ async function waitUntilServing({ observe }: Maintenance, nodes: readonly string
     observe,
     ({ members }) => members.every(({ node, healthy }) => healthy || !nodes.includes(node)),
     {
-      clock: systemClock,
+      clock: system.clock,
       everyMs: 500,
-      untilMs: systemClock.monotonicMs() + startMsMax,
+      untilMs: system.clock.monotonicMs() + startMsMax,
     },
   );
 }
@@ -143,11 +144,15 @@ export async function commitTopology(
     'cluster.yaml',
     kept.length === 0 ? text : withNodesOf(before.topology, kept, text),
   );
+  // A replaced node stays marked until its certificates are revoked, so that `bootstrap` resumes its removal.
+  const departing = (record.leaving ?? []).filter(
+    (node) => !leaving.includes(node) && !targets.some(({ name }) => name === node),
+  );
   // Before saving the topology, save a cluster record that lists both the old and the new nodes. That record is valid
   // with either topology, so the command can safely be interrupted between the two writes.
   const both = {
     ...withPeerURLs(withNodes(record, targets, joining), targets),
-    leaving: leaving.length === 0 ? undefined : [...leaving],
+    leaving: unlessEmpty([...leaving, ...departing]),
   };
   await saveClusterRecord(state, both, 'next');
   await saveTopology(state, { sources });
@@ -163,7 +168,14 @@ export async function commitTopology(
   const remaining = { links: reached.links.filter(stays), failures: reached.failures.filter(isExpected) };
   const published = await publish(cluster, after, remaining);
   for (const warning of await revokeDropped(state, dropped, remaining)) terminal.show(String(warning));
-  return published;
+  if (departing.length === 0) return published;
+  const finished = { ...published.record, leaving: unlessEmpty(leaving) };
+  await saveClusterRecord(state, finished, 'next');
+  return { ...published, record: finished };
+}
+
+function unlessEmpty(nodes: readonly string[]): string[] | undefined {
+  return nodes.length === 0 ? undefined : [...nodes];
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Finds the applications that use an http client listener that the new topology closes. */
-import { systemClock } from '@etcd-agent/platform';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
+import { system } from '../../../base/system.js';
 import { askAgents } from '../../../cluster/agents/ask-agents.js';
 import { combineNodeFailures, type Reached } from '../../../cluster/link/connect.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
@@ -30,6 +30,6 @@ export async function observePlaintextUsers(
   const first = await sample();
   if (!first.some(({ incoming }) => incoming.some(({ isShared }) => isShared)))
     return plaintextUsers([first], targets);
-  await systemClock.sleep(sampleGapMs);
+  await system.clock.sleep(sampleGapMs);
   return plaintextUsers([first, await sample()], targets);
 }

@@ -34,7 +34,9 @@ export async function removeLeaving(
   return withAgents(cluster, nodeAddresses, async (reached) => {
     const clients = await clientsOf(reached.links, nodeAddresses, left);
     await recordCertificatesBeforeRemoval(cluster, left, reached);
-    await removeMembers(context, left, reached, operation);
+    // An interrupted run may already have removed a node from the topology.
+    const listed = left.filter((node) => nodeAddresses.some(({ name }) => name === node));
+    await removeMembers(context, listed, reached, operation);
     await operation.step('update the agents', () =>
       commitTopology(context, { topology, sources }, { joining: [], leaving: [] }, reached),
     );

@@ -1,9 +1,10 @@
 /** Implements `coordinator member remove`. */
-import { observeUntil, systemClock } from '@etcd-agent/platform';
+import { observeUntil } from '@etcd-agent/platform';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusals } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
+import { system } from '../../../base/system.js';
 import type { Reached } from '../../../cluster/link/connect.js';
 import { viewCluster } from '../../../cluster/members/probe-members.js';
 import { wantedNodes } from '../../../cluster/record/finished-record.js';
@@ -86,9 +87,9 @@ export async function removeMembers(
     const allowed = ({ guards }: RemovalFacts) => guards.every(({ ok }) => ok);
     // Retry the safety checks briefly, because the agents may not have seen the previous membership change yet.
     const before = await observeUntil(() => observeRemoval(removal, reached), allowed, {
-      clock: systemClock,
+      clock: system.clock,
       everyMs: 500,
-      untilMs: systemClock.monotonicMs() + 10_000,
+      untilMs: system.clock.monotonicMs() + 10_000,
     });
     const { kind, facts } = allowed(before)
       ? await removeMember(removal, reached, before, operation)
@@ -113,7 +114,7 @@ async function openRemoval({ stateDir, progress }: CommandContext, node: string)
         nodeAddresses,
         except: node,
         note,
-        clock: systemClock,
+        clock: system.clock,
       }),
     );
   return { cluster, node, record, observe };

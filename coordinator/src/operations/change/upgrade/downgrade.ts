@@ -4,17 +4,18 @@
  */
 import {
   cancelDowngrade,
-  connectDowngrade,
   type DowngradeClient,
   EtcdError,
   isAtLeast,
   minorOf,
   parseEtcdVersion,
 } from '@etcd-agent/etcd';
-import { observeUntil, openGrpc, systemClock } from '@etcd-agent/platform';
+import { observeUntil, openGrpc } from '@etcd-agent/platform';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
+import { system } from '../../../base/system.js';
 import { runningVersions } from '../../../cluster/agents/plan/versions.js';
+import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
 import type { ClusterState } from '../../../cluster/members/plan/member-states.js';
 import type { AdminCredentials } from '../../../cluster/members/probe-members.js';
 import type { Maintenance } from '../../../cluster/record/open-maintenance.js';
@@ -58,7 +59,7 @@ export async function enableDowngrade(
         throw error;
       }),
     (waiting) => waiting.length === 0,
-    { clock: systemClock, everyMs: pollMs, untilMs: systemClock.monotonicMs() + convertedMsMax },
+    { clock: system.clock, everyMs: pollMs, untilMs: system.clock.monotonicMs() + convertedMsMax },
   );
   if (where.length > 0)
     throw new Failure({
@@ -107,7 +108,7 @@ async function withClient<T>(
   credentials: AdminCredentials,
   act: (member: DowngradeClient) => Promise<T>,
 ): Promise<T> {
-  const member = connectDowngrade({ endpoint, ...credentials, deadlineMs }, openGrpc);
+  const member = etcdNetwork.connectDowngrade({ endpoint, ...credentials, deadlineMs }, openGrpc);
   try {
     return await act(member);
   } finally {

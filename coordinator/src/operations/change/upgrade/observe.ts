@@ -21,7 +21,7 @@ import { requireAgents } from '../../../cluster/agents/plan/require-agents.js';
 import { withAccess } from '../../../cluster/auth/with-access.js';
 import { combineNodeFailures, type Reached, runOnAllAgents } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { getText } from '../../../cluster/members/get-text.js';
+import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
 import type { MemberState } from '../../../cluster/members/plan/member-states.js';
 import type { AdminCredentials } from '../../../cluster/members/probe-members.js';
 import { type Maintenance, openMaintenance } from '../../../cluster/record/open-maintenance.js';
@@ -88,6 +88,7 @@ export async function readUpgradeFacts(
     authEnabled: needsAuth ? await withAccess(maintenance, (access) => access.isOn()) : undefined,
     downgradeTarget: await downgradeTarget(state, credentials),
     recorded: record.etcdVersion,
+    hasUndeliveredSpec: reached.links.some(({ hello }) => hello.generation < record.generation),
     snapshotExists:
       snapshot !== undefined && (await stat(snapshot).catch(() => undefined))?.isFile() === true,
   };
@@ -247,8 +248,9 @@ async function servedV2Keys(
   credentials: AdminCredentials,
 ): Promise<number | undefined> {
   if (minorOf(version) !== '3.3') return undefined;
-  const text = await getText(`${endpoint}/v2/keys/?recursive=true`, credentials, limits).catch(
-    (error: Error) => {
+  const text = await etcdNetwork
+    .getText(`${endpoint}/v2/keys/?recursive=true`, credentials, limits)
+    .catch((error: Error) => {
       throw new Failure(
         {
           exit: 'failed',
@@ -257,8 +259,7 @@ async function servedV2Keys(
         },
         { cause: error },
       );
-    },
-  );
+    });
   const { node } = JSON.parse(text || '{}') as { node?: V2Node };
   return countAll(node?.nodes);
 }

@@ -3,7 +3,7 @@
  * `snapshotCount` would be faster but requires a restart, which would upgrade etcd prematurely if the new package is
  * already installed.
  */
-import { connectEtcd, ownKeyPrefix } from '@etcd-agent/etcd';
+import { ownKeyPrefix } from '@etcd-agent/etcd';
 import { refusals } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
@@ -12,6 +12,7 @@ import { byPercent } from '../../../base/progress.js';
 import { askAgents } from '../../../cluster/agents/ask-agents.js';
 import type { Reached } from '../../../cluster/link/connect.js';
 import { combineNodeFailures } from '../../../cluster/link/connect.js';
+import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
 import { healthyMember, type Maintenance } from '../../../cluster/record/open-maintenance.js';
 import type { Operation } from '../../../store/audit/operation.js';
 
@@ -43,7 +44,7 @@ export async function shortenLogs(
   await operation.step(title, () =>
     progress.phase(title, async ({ note }) => {
       const { endpoint } = healthyMember(await observe());
-      const admin = await connectEtcd({ endpoint, ...credentials, deadlineMs: 10_000 });
+      const admin = await etcdNetwork.connectEtcd({ endpoint, ...credentials, deadlineMs: 10_000 });
       const tell = byPercent(10, (percent) => note(`${percent} % of at most ${writesMax} writes`));
       const round = Array.from({ length: writesARound }, (_, number) => String(number));
       try {

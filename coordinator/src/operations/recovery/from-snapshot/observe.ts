@@ -1,19 +1,13 @@
 /** Collects each member's revision and data directory state, which are needed to plan or undo a restore. */
-import { randomUUID } from 'node:crypto';
-import {
-  connectEtcd,
-  type EtcdAdmin,
-  EtcdError,
-  type EtcdVersion,
-  featuresOf,
-  hashAt,
-} from '@etcd-agent/etcd';
+import { type EtcdAdmin, EtcdError, type EtcdVersion, featuresOf, hashAt } from '@etcd-agent/etcd';
 import type { SnapshotContent } from '@etcd-agent/protocol';
 import type { Failure } from '../../../base/failure.js';
+import { system } from '../../../base/system.js';
 import { askAgents } from '../../../cluster/agents/ask-agents.js';
 import type { Reached } from '../../../cluster/link/connect.js';
 import { nodeFailure, SlowAgent } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
+import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
 import { viewCluster } from '../../../cluster/members/probe-members.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
@@ -67,7 +61,7 @@ async function observeNodes(cluster: Cluster, record: ClusterRecord, reached: Re
   return Promise.all(
     cluster.nodeAddresses.map(async (nodeAddress): Promise<NodeFacts> => {
       const { name } = nodeAddress;
-      const found = await ask(reached, nodeAddress, randomUUID());
+      const found = await ask(reached, nodeAddress, system.randomUUID());
       if (found.kind === 'silent') return { name, ...found };
       const { dataDir, fileSystem, freeBytes } = found.view;
       const isKnown = dataDir.kind === 'foreign' && known.includes(dataDir.clusterId ?? '');
@@ -161,7 +155,11 @@ async function isOfThisCluster(
 ): Promise<{ readonly node: string; readonly equal: boolean } | undefined> {
   const credentials = await readAdminCredentials(cluster.state);
   for (const { name, clientURL } of cluster.nodeAddresses) {
-    const admin = await connectEtcd({ endpoint: clientURL, ...credentials, deadlineMs: hashMsMax });
+    const admin = await etcdNetwork.connectEtcd({
+      endpoint: clientURL,
+      ...credentials,
+      deadlineMs: hashMsMax,
+    });
     try {
       const { hash, compactRevision } = await hashIfItAnswers(admin, content.revision);
       if (compactRevision === content.compactRevision) return { node: name, equal: hash === content.hash };
@@ -176,12 +174,11 @@ async function isOfThisCluster(
 
 /** Returns the member's KV hash at `revision`, even without quorum. Throws EtcdError if the request times out. */
 async function hashIfItAnswers(admin: EtcdAdmin, revision: string) {
-  await Promise.race([
-    admin.status(),
-    new Promise<never>((_, reject) =>
-      setTimeout(() => reject(new EtcdError('deadline', admin.endpoint, 'no response')), answerMsMax).unref(),
-    ),
-  ]);
+  const answered = new AbortController();
+  const timeout = system.clock.sleep(answerMsMax, answered.signal).then(() => {
+    throw new EtcdError('deadline', admin.endpoint, 'no response');
+  });
+  await Promise.race([admin.status(), timeout]).finally(() => answered.abort());
   return hashAt(admin, revision);
 }
 

@@ -1,9 +1,9 @@
 /** Takes snapshots of quarantined member data, including any uncommitted entries at the end of the raft log. */
 
 import { comparePositions } from '@etcd-agent/etcd';
-import { createUnnamedFile } from '@etcd-agent/platform';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { Failure } from '../../../base/failure.js';
+import { localDisk } from '../../../base/local-disk.js';
 import type { PhaseReport } from '../../../base/progress.js';
 import { runOnAllAgents } from '../../../cluster/link/connect.js';
 import { nodeFailure } from '../../../cluster/link/dial-error.js';
@@ -29,7 +29,7 @@ export async function withQuarantineSnapshot<T>(
   // Interrupted runs of earlier releases left files as large as the database.
   for (const name of await state.names())
     if (/^\.?undo-.+\.snapshot\.db/.test(name)) await state.remove(name);
-  const file = await createUnnamedFile(state.path);
+  const file = await localDisk.createUnnamedFile(state.path);
   try {
     const { sha256 } = await waitingWhileBusy(link).call(
       'snapshot.ofOperation',

@@ -3,11 +3,11 @@
  * clusters and the operation in progress. It is written atomically to a single file before any agent is notified.
  */
 
-import { randomBytes } from 'node:crypto';
 import { bootstrapMemberId, clusterIdOf } from '@etcd-agent/etcd';
 import { type ClusterOperation, type PreviousCluster, previousClustersMax } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { Failure } from '../../../base/failure.js';
+import { system } from '../../../base/system.js';
 import { recordFileBefore } from '../../../cluster/record/cluster-record.js';
 import { readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { readAuditLog } from '../../../store/audit/audit-log.js';
@@ -30,7 +30,7 @@ export function buildRestoreRecord(
   operation: Extract<ClusterOperation, { kind: 'restore' }>,
   more: Pick<ClusterRecord, 'etcdVersion' | 'revisions' | 'undoes' | 'switchTo' | 'readdressing' | 'edited'>,
 ): Undigested {
-  const token = `${clusterName}-${randomBytes(16).toString('hex')}`;
+  const token = `${clusterName}-${system.randomBytes(16).toString('hex')}`;
   const members = nodeAddresses.map(({ name, peerURL }) => ({
     name,
     peerURLs: [peerURL],

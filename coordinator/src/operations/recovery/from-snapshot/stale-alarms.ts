@@ -3,8 +3,10 @@
  * would block writes indefinitely, even though the members that raised them no longer exist. Disarming them is safe
  * because etcd raises a new alarm if the cause persists.
  */
-import { type Alarm, connectEtcd, EtcdError } from '@etcd-agent/etcd';
-import { observeUntil, systemClock } from '@etcd-agent/platform';
+import { type Alarm, EtcdError } from '@etcd-agent/etcd';
+import { observeUntil } from '@etcd-agent/platform';
+import { system } from '../../../base/system.js';
+import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
 import type { AdminCredentials } from '../../../cluster/members/probe-members.js';
 
 const tryMsMax = 2_000;
@@ -25,7 +27,7 @@ export async function disarmStaleAlarms(
   const disarmed = await observeUntil(
     () => disarmThrough(endpoints[tries++ % endpoints.length]!, credentials, memberIds),
     (alarms) => alarms !== undefined,
-    { clock: systemClock, everyMs: againMs, untilMs: systemClock.monotonicMs() + waitMsMax },
+    { clock: system.clock, everyMs: againMs, untilMs: system.clock.monotonicMs() + waitMsMax },
   );
   return disarmed ?? [];
 }
@@ -36,7 +38,7 @@ async function disarmThrough(
   credentials: AdminCredentials,
   memberIds: readonly string[],
 ): Promise<readonly Alarm[] | undefined> {
-  const admin = await connectEtcd({ endpoint, ...credentials, deadlineMs: tryMsMax });
+  const admin = await etcdNetwork.connectEtcd({ endpoint, ...credentials, deadlineMs: tryMsMax });
   try {
     const former = (await admin.alarms()).filter(({ memberId }) => !memberIds.includes(memberId));
     for (const alarm of former) await admin.disarm(alarm);

@@ -1,6 +1,5 @@
 /** Reads keys from the cluster that a restore replaces. That cluster is often broken, so a failure is only recorded. */
 import {
-  connectKeys,
   EtcdError,
   type KeyClient,
   type LeaseReader,
@@ -8,6 +7,7 @@ import {
   ownKeyPrefix,
   type StoredKey,
 } from '@etcd-agent/etcd';
+import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 
@@ -31,7 +31,7 @@ export class CurrentKeys {
   static async open({ state, nodeAddresses }: Cluster): Promise<CurrentKeys> {
     const connection = { ...(await readAdminCredentials(state)), deadlineMs, answerBytesMax };
     const clients = await Promise.all(
-      nodeAddresses.map(({ clientURL }) => connectKeys({ ...connection, endpoint: clientURL })),
+      nodeAddresses.map(({ clientURL }) => etcdNetwork.connectKeys({ ...connection, endpoint: clientURL })),
     );
     const probes = clients.map((client) => client.read(Buffer.from(ownKeyPrefix)).then(() => client));
     const serving = await Promise.any(probes).catch(() => undefined);

@@ -3,9 +3,10 @@
  * command can be killed at any point and rerun.
  */
 
-import { observeUntil, systemClock } from '@etcd-agent/platform';
+import { observeUntil } from '@etcd-agent/platform';
 import type { CommandContext } from '../../../base/context.js';
 import type { PhaseReport } from '../../../base/progress.js';
+import { system } from '../../../base/system.js';
 import { failedAgentNotes } from '../../../cluster/agents/ask-agents.js';
 import { distributeLogin, ensureLogin } from '../../../cluster/auth/etcd-login.js';
 import { combineNodeFailures, runOnAllAgents } from '../../../cluster/link/connect.js';
@@ -261,7 +262,7 @@ export async function startMembers(links: readonly NodeLink[], bootstrapId: stri
   const hasLog = begun.then(() => waitForLog(first)).catch(() => {});
   // Apply the timeout here as well as in `waitForLog`, so that a hung agent on the first node cannot prevent the other
   // members from starting.
-  const answers = Promise.race([hasLog, systemClock.sleep(logMsMax)]);
+  const answers = Promise.race([hasLog, system.clock.sleep(logMsMax)]);
   await runOnAllAgents(links, (link) => (link === first ? begun : answers.then(() => start(link))));
 }
 
@@ -269,6 +270,6 @@ async function waitForLog(link: NodeLink): Promise<void> {
   await observeUntil(
     () => link.call('node.observe', { etcd: 'leave' }),
     ({ dataDir }) => dataDir.kind === 'ours' && dataDir.wal.kind === 'present',
-    { clock: systemClock, everyMs: logMs, untilMs: systemClock.monotonicMs() + logMsMax },
+    { clock: system.clock, everyMs: logMs, untilMs: system.clock.monotonicMs() + logMsMax },
   );
 }

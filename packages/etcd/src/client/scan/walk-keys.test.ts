@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { KeyClient, KeyPage } from '../../keys/key-client.js';
-import { compareKeys, prefixRange } from '../../keys/key-range.js';
+import { prefixRange } from '../../keys/key-range.js';
 import { EtcdError } from '../admin.js';
 import { walkKeys } from './walk-keys.js';
 
@@ -18,14 +18,14 @@ const someKey = fc.oneof(
 
 /** A fake key index that counts the entries it scans. */
 function storeOf(keys: readonly Buffer[], tooLargeFrom = Number.POSITIVE_INFINITY) {
-  const sorted = [...new Map(keys.map((key) => [key.toString('hex'), key])).values()].sort(compareKeys);
+  const sorted = [...new Map(keys.map((key) => [key.toString('hex'), key])).values()].sort(Buffer.compare);
   const store = { sorted, looked: 0, calls: 0 };
   /** The number of keys that sort before `key`. */
   const position = (key: Uint8Array) => {
     let [low, high] = [0, sorted.length];
     while (low < high) {
       const middle = (low + high) >> 1;
-      if (compareKeys(sorted[middle]!, key) < 0) low = middle + 1;
+      if (Buffer.compare(sorted[middle]!, key) < 0) low = middle + 1;
       else high = middle;
     }
     return low;

@@ -1,15 +1,13 @@
 /** Resolves the snapshot argument of `snapshot verify`, `restore` and `data restore --from` to a readable file. */
 
-import { createReadStream } from 'node:fs';
-import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { linuxFiles } from '@etcd-agent/platform';
 import { sizeText } from '@etcd-agent/protocol';
 import { pinArgument } from '../../../../base/advice/coordinator.js';
 import { refusals } from '../../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../../base/context.js';
 import { Failure } from '../../../../base/failure.js';
+import { localDisk } from '../../../../base/local-disk.js';
 import type { Cluster } from '../../../../cluster/record/open-cluster.js';
 import { withAgentSnapshots } from './agent-snapshots.js';
 import { readDecryptionKeys } from './decryption-keys.js';
@@ -47,7 +45,7 @@ export async function withSnapshotArgument<T>(
     return use({ name, sha256, listing, withFile: (read) => withPlaintext(context, located, read) });
   };
   const nodes = cluster.nodeAddresses.map(({ name }) => name);
-  const exists = (await linuxFiles.stat(argument)).kind !== 'missing';
+  const exists = (await localDisk.files.stat(argument)).kind !== 'missing';
   const parsed = exists ? ({ kind: 'file' } as const) : parseSnapshotArgument(argument, nodes);
   if (parsed.kind === 'agent')
     return withAgentSnapshots(cluster, async (found) =>
@@ -68,9 +66,9 @@ async function locateEncryptedFile(
   path: string,
   recoveryFile: string | undefined,
 ): Promise<LocatedSnapshot | undefined> {
-  const status = await stat(path).catch(() => undefined);
+  const status = await localDisk.stat(path).catch(() => undefined);
   if (status?.isFile() !== true) return undefined;
-  if ((await text(createReadStream(path, { end: magic.length - 1 })).catch(() => '')) !== magic)
+  if ((await text(localDisk.createReadStream(path, { end: magic.length - 1 })).catch(() => '')) !== magic)
     return undefined;
   const { identities } = await readDecryptionKeys(recoveryFile, path);
   const { decrypt } = await import('@etcd-agent/offsite');
@@ -79,7 +77,7 @@ async function locateEncryptedFile(
     title: `Decrypt ${sizeText(status.size)}`,
     async *read() {
       try {
-        yield* decrypt(createReadStream(path), identities, 'the file');
+        yield* decrypt(localDisk.createReadStream(path), identities, 'the file');
       } catch (error) {
         throw readFailure(error, `cannot decrypt ${path}`);
       }

@@ -44,6 +44,8 @@ export interface LiveFacts extends RestartFacts {
   readonly absent: readonly string[];
   /** Members whose agents have lost their member spec. */
   readonly lostSpec?: readonly string[];
+  /** Nodes whose agents never received the settings that an interrupted rollout recorded for them. */
+  readonly undelivered?: readonly string[];
   /** The applications connected to http listeners that the target topology closes. */
   readonly plaintextUsers?: readonly PlaintextUser[];
 }

@@ -191,9 +191,13 @@ export function applySteps(plan: ApplyPlan, { canary }: ApplyRequest): string[] 
  * Whether etcd on this node still needs a restart to pick up its configured settings. Ignores a pending switch to a
  * different etcd binary, which `upgrade` handles.
  */
-function isUnfinished(name: string, { rollout = [] }: ClusterRecord, { agents }: LiveFacts): boolean {
+function isUnfinished(
+  name: string,
+  { rollout = [] }: ClusterRecord,
+  { agents, undelivered = [] }: LiveFacts,
+): boolean {
   const { pending, isRolledBack = false, isDown = false } = agents.get(name) ?? {};
-  if (isRolledBack) return true;
+  if (isRolledBack || undelivered.includes(name)) return true;
   if (rollout.some(({ node }) => node === name) && (pending === undefined || isDown)) return true;
   return pending !== undefined && (pending.settings.length > 0 || pending.trust);
 }

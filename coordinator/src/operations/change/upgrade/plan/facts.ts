@@ -17,6 +17,8 @@ export interface UpgradeFacts {
   readonly downgradeTarget: string | undefined;
   /** The etcd version stored in the cluster record. */
   readonly recorded: string;
+  /** Whether an agent has missed the latest spec, for example because an upgrade was interrupted in its last step. */
+  readonly hasUndeliveredSpec?: boolean;
   /** Whether the file given with `--snapshot` already exists. */
   readonly snapshotExists: boolean;
 }

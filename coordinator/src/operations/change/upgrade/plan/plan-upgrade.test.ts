@@ -205,5 +205,6 @@ describe('an interrupted upgrade or downgrade', () => {
   it('cancels a leftover downgrade or records the new version, even if no member still needs a restart', () => {
     expect(kinds({ ...cluster('3.7.4', '3.7.4'), downgradeTarget: '3.6' })).toBe('cancelDowngrade');
     expect(kinds({ ...cluster('3.7.4', '3.7.4'), recorded: '3.6.17' })).toBe('record');
+    expect(kinds({ ...cluster('3.7.4', '3.7.4'), hasUndeliveredSpec: true })).toBe('record');
   });
 });

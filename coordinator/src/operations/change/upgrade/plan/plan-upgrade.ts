@@ -155,13 +155,19 @@ function requireHealthy({ state }: UpgradeFacts): void {
 }
 
 /** Returns any steps left over from a run that was interrupted after every member had reached the target version. */
-function leftovers({ downgradeTarget, recorded, target: { version } }: UpgradeFacts): UpgradeStep[] {
+function leftovers({
+  downgradeTarget,
+  recorded,
+  hasUndeliveredSpec,
+  target: { version },
+}: UpgradeFacts): UpgradeStep[] {
   const steps: UpgradeStep[] = [];
   // A downgrade to any version other than the target was abandoned and must be canceled. A downgrade to the target
   // needs no action, because etcd leaves downgrade mode automatically when it completes.
   if (downgradeTarget !== undefined && downgradeTarget !== minorOf(version))
     steps.push({ kind: 'cancelDowngrade' });
-  if (compareVersions(parseEtcdVersion(recorded)!, version) !== 0) steps.push({ kind: 'record' });
+  if (hasUndeliveredSpec || compareVersions(parseEtcdVersion(recorded)!, version) !== 0)
+    steps.push({ kind: 'record' });
   return steps;
 }
 

@@ -1,4 +1,3 @@
-import { quorum } from '@etcd-agent/etcd';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { recoveryScreen } from '../../../../cli/commands/recovery/recover-view.js';
@@ -252,7 +251,10 @@ describe('for any combination of disks', () => {
     more: fc.integer({ min: 0, max: 4 }),
     hasOlderAgent: fc.boolean(),
     term: fc.integer({ min: 1, max: 3 }),
-    remembers: fc.dictionary(fc.constantFrom('0', '1', '2', '3', '4'), fc.integer({ min: 0, max: 70 })),
+    remembers: fc.dictionary(
+      fc.constantFrom<string>('0', '1', '2', '3', '4'),
+      fc.integer({ min: 0, max: 70 }),
+    ),
     servedIndex: fc.integer({ min: 10, max: 70 }),
   });
   const kinds = fc.array(fc.oneof(disk, fc.constant('wiped' as const), fc.constant('silent' as const)), {
@@ -270,11 +272,17 @@ describe('for any combination of disks', () => {
         const plan = planRecover(situation(nodes, { givenUp }));
         expect(plan.kind).not.toBe('silent');
         if (plan.kind !== 'recover') return;
-        const upToDate = plan.candidates.filter(({ survivor }) => survivor.behind === undefined);
-        expect(upToDate.length).toBeLessThan(quorum(all.length));
+        const disks = all.flatMap((each, at) => (typeof each === 'string' ? [] : [{ ...each, at }]));
+        const intact = disks.filter(({ at, term, committed, more }) =>
+          disks.every((witness) => {
+            const index = witness.remembers[at];
+            return index === undefined || (index <= committed + more && witness.term <= term);
+          }),
+        );
+        expect(2 * intact.length).toBeLessThanOrEqual(all.length);
         const { survivor, losses } = plan.recommended;
-        for (const other of plan.candidates)
-          expect(BigInt(other.survivor.committed) <= BigInt(survivor.keptIndex)).toBe(true);
+        for (const { committed } of disks)
+          expect(Number(survivor.keptIndex)).toBeGreaterThanOrEqual(committed);
         if ('before' in losses.kept)
           expect(BigInt(survivor.report.served!.index) <= BigInt(survivor.keptIndex)).toBe(true);
         expect(lossSentences(plan.chosen).length).toBeGreaterThan(0);

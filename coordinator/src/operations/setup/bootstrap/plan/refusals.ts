@@ -65,7 +65,15 @@ function strangerToThisState(node: NodeSituation): Refusal[] {
  */
 function topologyChanged(nodes: readonly NodeSituation[], record: ClusterRecord): Refusal[] {
   const now = nodes.map(({ nodeAddress }) => `${nodeAddress.name} ${nodeAddress.peerURL}`).sort();
-  const then = record.members.map(({ name, peerURLs }) => `${name} ${peerURLs.join(',')}`).sort();
+  // A replaced node leaves the topology before the record, and the bootstrap may have been interrupted in between.
+  const hasLeft = (name: string) =>
+    record.leaving?.includes(name) === true &&
+    record.unwanted.includes(name) &&
+    !nodes.some(({ nodeAddress }) => nodeAddress.name === name);
+  const then = record.members
+    .filter(({ name }) => !hasLeft(name))
+    .map(({ name, peerURLs }) => `${name} ${peerURLs.join(',')}`)
+    .sort();
   if (now.join() === then.join()) return [];
   return [
     {

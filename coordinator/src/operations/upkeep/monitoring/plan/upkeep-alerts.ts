@@ -1,5 +1,5 @@
 /** Alerts on conditions that lead to an outage or to data loss if they are ignored. */
-import { historyLimits } from '@etcd-agent/protocol';
+import { timers } from '@etcd-agent/protocol';
 import { type Alert, latest, lines, type Selectors } from './alert.js';
 
 /** These waits have their own alerts. */
@@ -90,7 +90,7 @@ export function expiryAlerts({ agent }: Selectors): Alert[] {
       for: '5m',
       summary: 'the log archive on {{ $labels.node }} is lagging or cannot be restored',
       expr: lines(
-        `max by (etcd_cluster, node) (${agent('archive_lag_seconds')}) > ${historyLimits.lagMsMax / 1_000}`,
+        `max by (etcd_cluster, node) (${agent('archive_lag_seconds')}) > ${timers.archiveLagMsMax / 1_000}`,
         `or max by (etcd_cluster, node) (${agent('archive_unrestorable')}) == 1`,
       ),
     },

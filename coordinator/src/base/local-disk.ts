@@ -1,0 +1,56 @@
+/** File access for the state directory, topology files and snapshots. The simulator replaces these properties. */
+import { createReadStream, readFileSync, readSync, type Stats, statSync } from 'node:fs';
+import { open, rm, stat } from 'node:fs/promises';
+import type { Readable } from 'node:stream';
+import {
+  acquireLock,
+  createUnnamedFile,
+  type FileLock,
+  type Files,
+  linuxFiles,
+  lockHolder,
+  PartialFile,
+  readChunks,
+} from '@etcd-agent/platform';
+
+type Status = Pick<Stats, 'size' | 'isFile' | 'isDirectory'>;
+
+interface OpenFile {
+  readonly fd: number;
+  read(buffer: Buffer, offset: number, length: number, position: number): Promise<{ bytesRead: number }>;
+  close(): Promise<void>;
+}
+
+export type GrowingFile = Pick<PartialFile, 'append' | 'sync' | 'publish' | 'discard'>;
+
+interface LocalDisk {
+  readonly files: Files;
+  acquireLock(path: string, purpose: string): Promise<FileLock>;
+  lockHolder(path: string): Promise<{ readonly pid: number; readonly purpose: string } | undefined>;
+  stat(path: string): Promise<Status>;
+  statSync(path: string, options: { throwIfNoEntry: false }): Status | undefined;
+  open(path: string, flags: 'r'): Promise<OpenFile>;
+  readSync(fd: number, buffer: Buffer, offset: number, length: number, position: number): number;
+  readFileSync(path: string): Buffer;
+  createReadStream(path: string, options?: { end: number }): Readable;
+  readonly readChunks: typeof readChunks;
+  readonly createUnnamedFile: typeof createUnnamedFile;
+  beginPartialFile(path: string, onBlock: (block: Uint8Array) => void): Promise<GrowingFile>;
+  rm(path: string, options: { force: true }): Promise<void>;
+}
+
+export const localDisk: LocalDisk = {
+  files: linuxFiles,
+  acquireLock,
+  lockHolder,
+  stat,
+  statSync,
+  open,
+  readSync,
+  readFileSync,
+  createReadStream,
+  readChunks,
+  createUnnamedFile,
+  beginPartialFile: (path, onBlock) => PartialFile.begin(path, onBlock),
+  rm,
+};

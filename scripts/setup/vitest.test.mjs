@@ -1,0 +1,58 @@
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeAll, expect, it, vi } from 'vitest';
+import { root } from './paths.mjs';
+import { argsOf, conclude } from './vitest.mjs';
+
+const samples = {
+  'declared.test.mjs': "test.skip('not run here: no S3 server'); test.skip('uploads');",
+  'dynamic.test.mjs': "test('fills a disk', ({ skip }) => skip('cannot mount'));",
+  'silent.test.mjs': "test.skip('forgotten'); test('passes', () => {});",
+};
+
+beforeAll(() => {
+  const cwd = mkdtempSync(join(tmpdir(), 'skips-'));
+  for (const [name, text] of Object.entries(samples)) writeFileSync(join(cwd, name), text);
+  const args = argsOf('sample', ['--globals', '--no-isolate', '--maxWorkers=1']);
+  execFileSync(join(root, 'node_modules/.bin/vitest'), args, { cwd, stdio: 'pipe' });
+  return () => rmSync(cwd, { recursive: true });
+});
+
+afterEach(() => {
+  vi.unstubAllEnvs();
+  vi.restoreAllMocks();
+});
+
+function outcome(ci, names, more) {
+  vi.stubEnv('CI', ci);
+  const log = vi.spyOn(console, 'log').mockImplementation(() => {});
+  const code = conclude(names, [0], more);
+  const gaps = log.mock.calls.flat().filter((line) => line.includes('not covered'));
+  return { code, gaps: gaps.map((line) => line.split(': ').at(-1)).sort() };
+}
+
+it.each([
+  ["passes on a contributor's machine", undefined, 0],
+  ['fails in CI', 'true', 1],
+])('a run with skipped tests names them, and %s', (_, ci, code) => {
+  expect(outcome(ci, ['sample'])).toEqual({
+    code,
+    gaps: ['cannot mount', 'no S3 server', 'skipped "forgotten"'],
+  });
+});
+
+it('a filtered run names only the skips that have a reason', () => {
+  expect(outcome('true', ['sample'], { isFiltered: true }).gaps).toEqual(['cannot mount', 'no S3 server']);
+});
+
+it('a missing etcd version fails only in CI', () => {
+  expect(outcome('true', [], { missing: ['etcd 3.7'] }).code).toBe(1);
+  expect(outcome('false', [], { missing: ['etcd 3.7'] }).code).toBe(0);
+});
+
+it('an unproven claim fails on any machine, unless a skip explains it', () => {
+  expect(outcome(undefined, [], { unproven: ['a claim'] }).code).toBe(1);
+  expect(outcome(undefined, ['sample'], { unproven: ['a claim'] }).code).toBe(0);
+});

@@ -1,0 +1,95 @@
+/** The coordinator's packaged timers under real systemd. The fetch timer is enabled as in docs/guides/backup.md. */
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { until } from './lab/commands.js';
+import { bare } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
+import type { Lab } from './lab/lab.js';
+import { checkout } from './lab/paths.js';
+import { equipOperator, replay } from './lab/replay.js';
+
+/** The space and the dash must survive the escaping in the unit name. */
+const directory = '/srv/etcd backup-1';
+const manual = readFileSync(join(checkout, 'docs/guides/backup.md'), 'utf8');
+const enable = /^ {4}(systemctl enable --now "etcd-coordinator-fetch@.*)$/m.exec(manual)![1]!;
+const often = '[Timer]\nOnCalendar=\nOnCalendar=*:*:0/10\nRandomizedDelaySec=0\nAccuracySec=1s\n';
+
+await hostSuite(() => {}, fetchByTimer, {
+  names: ['etcd0'],
+  // Scheduled snapshots need etcdutl, which the etcd-server package of this release includes.
+  release: 'trixie',
+  equip: () => ({ ...bare, layers: ['agent', 'coordinator'] }),
+});
+
+function fetchByTimer(lab: Lab): void {
+  const host = lab.host('etcd0');
+  const unit = async (type: string) =>
+    `etcd-coordinator-fetch@${await host.must('systemd-escape', '--path', directory)}.${type}`;
+  /** Reads the journal, because the next run may already have replaced the unit's state. */
+  const logged = (...fields: string[]) =>
+    until(`the service logs ${fields.join(' ')}`, 120_000, async () => {
+      const { stdout } = await host.run('journalctl', '-b', '-q', `UNIT=${await unit('service')}`, ...fields);
+      if (stdout !== '') return { value: true };
+      return { notYet: (await host.run('journalctl', '-n', '30', '-u', 'etcd-coordinator-fetch@*')).stdout };
+    });
+  const fetched = () => host.must('find', directory, '-type', 'f');
+
+  test('the packaged coordinator bootstraps a cluster that takes scheduled snapshots', async () => {
+    await equipOperator(lab, host);
+    host.write(
+      '/root/cluster.yaml',
+      `name: prod
+nodes: [{ name: etcd0, address: ${host.address} }]
+pki: { key: { algo: ecdsa, size: 256 } }
+snapshots: { every: 1h, minFreeBytes: 0 }
+`,
+    );
+    await replay(host, 'coordinator apply -f cluster.yaml --converge --package etcd-agent_*.deb');
+    await until('the agent has verified a snapshot', 120_000, async () => {
+      const { stdout } = await host.run('coordinator', 'snapshot', 'list');
+      return /\.snapshot\.db .*Z$/m.test(stdout) ? { value: true } : { notYet: stdout };
+    });
+    expect(await host.must('systemctl', 'list-timers', '--all')).not.toContain('etcd-coordinator-fetch');
+  });
+
+  test('the snapshot fetch timer starts its service, which fails while the destination directory is missing', async () => {
+    host.write('/etc/systemd/system/etcd-coordinator-fetch@.timer.d/often.conf', often);
+    await replay(host, enable.replace('/srv/backup', `'${directory}'`));
+    await logged('EXIT_STATUS=2');
+    await logged('UNIT_RESULT=exit-code');
+  });
+
+  test('once the destination directory exists, the next timer run copies a valid snapshot into it', async () => {
+    await host.must('mkdir', directory);
+    await logged('JOB_TYPE=start', 'JOB_RESULT=done');
+    await host.must('coordinator', 'snapshot', 'verify', await fetched());
+    expect(await host.must('journalctl', '-u', 'etcd-coordinator-fetch@*')).toContain(await fetched());
+  });
+
+  test('the snapshot fetch timer copies a snapshot again after a power cut', async () => {
+    await host.must('systemctl', 'stop', await unit('timer'), await unit('service'));
+    await host.must('sh', '-c', 'rm "$1"/* && sync', 'sh', directory);
+    await host.powerCut();
+    await host.boot();
+    await logged('JOB_TYPE=start', 'JOB_RESULT=done');
+    expect(await fetched()).toMatch(/\.fetched-\w+\.snapshot\.db$/);
+  });
+
+  test('the renewal timer renews short-lived certificates, and health checks keep passing', async () => {
+    await host.must('systemctl', 'stop', await unit('timer'));
+    host.write('/etc/systemd/system/etcd-coordinator-certs.timer.d/often.conf', often);
+    await host.sh(`sed -i 's/^pki: {/& expiry: 8m, caExpiry: 8760h,/' /root/cluster.yaml
+      coordinator apply -f /root/cluster.yaml
+      coordinator certs renew
+      systemctl daemon-reload
+      systemctl restart etcd-coordinator-certs.timer`);
+    const certificate = () => readFileSync(host.path('/etc/etcd/etcd.pem'), 'utf8');
+    for (let renewals = 0; renewals < 2; renewals += 1) {
+      const previous = certificate();
+      await expect.poll(certificate, { timeout: 120_000 }).not.toBe(previous);
+      await host.must('coordinator', 'health');
+    }
+  });
+}

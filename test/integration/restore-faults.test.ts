@@ -1,0 +1,76 @@
+/** Early undos, killed agents and corrupt data during a restore of etcd 3.4, whose undo moves the previous data back. */
+import { readdirSync } from 'node:fs';
+import { beforeAll, expect, test } from 'vitest';
+import { describeOutcome, kill } from '../support/index.js';
+import { flipInWal } from '../worlds/loopback/faults.js';
+import {
+  injectFaultAtEachPhase,
+  latestKeys,
+  RestoreWorld,
+  restorePhases,
+  snapshotKeys,
+} from '../worlds/loopback/restore-world.js';
+
+const version = '3.4.23';
+let world: RestoreWorld;
+
+beforeAll(async () => {
+  world = await RestoreWorld.start(version);
+  return () => world.healing.close();
+});
+
+test('etcd serves while the restored data is prepared, and an undo at that point deletes the prepared data', async () => {
+  const staged = () =>
+    world.nodes.flatMap(({ dataDir }) => readdirSync(dataDir).filter((name) => name.startsWith('.restore-')));
+  const running = world.cluster.startCoordinator(['restore', world.file, '--yes', '--confirm', 'test']);
+  await expect.poll(staged, { interval: 1, timeout: 60_000 }).not.toEqual([]);
+  running.kill('SIGKILL');
+  await running.ended;
+  await world.put('changed', 'later');
+  const outcome = await world.undo();
+  expect(outcome.code, describeOutcome(outcome)).toBe(0);
+  await world.settled();
+  expect(await world.keys()).toBe(latestKeys);
+  expect(staged()).toEqual([]);
+});
+
+test('a restore completes with --resume after an agent, and sometimes its etcd, is killed in every phase', async () => {
+  // This offset spares etcd in the phase that waits for it, where a kill would cost the whole timeout.
+  let turn = 1;
+  await injectFaultAtEachPhase(
+    world,
+    ['restore', world.file, '--yes', '--confirm', 'test'],
+    restorePhases,
+    async () => {
+      const node = world.nodes[turn % world.nodes.length]!;
+      turn += 1;
+      await node.terminateAgent();
+      for (const pid of turn % 2 === 0 ? node.etcdPids() : []) kill(pid, 'SIGKILL');
+      await node.startAgent();
+    },
+  );
+  await world.settled();
+  expect(await world.keys()).toBe(snapshotKeys);
+});
+
+test('undo rolls back an interrupted restore, and a member whose previous data is corrupt is repaired', async () => {
+  const previousId = world.cluster.record()!.clusterId;
+  const before = await world.keys();
+  const file = world.file;
+  const cut = await world.interruptAt(['restore', file, '--yes', '--confirm', 'test'], 'Start etcd');
+  expect(cut.signal).toBe('SIGKILL');
+  const status = await world.cluster.coordinator(['status']);
+  expect(status.stdout).toMatch(
+    /restore or recovery is in progress on etcd0, etcd1, etcd2 .*coordinator --state \S+ restore --resume/,
+  );
+  const damaged = world.nodes[1]!;
+  flipInWal(`${damaged.dataDir}.quarantine-${world.cluster.record()!.bootstrapId}`, 'bootstrap/');
+  const outcome = await world.undo('--timeout', '30s');
+  expect(outcome.code, describeOutcome(outcome)).toBe(3);
+  expect(outcome.stderr).toMatch(
+    /etcd1 was rolled back but is not healthy: coordinator --state \S+ explain etcd1/,
+  );
+  expect(world.cluster.record()!.clusterId).toBe(previousId);
+  await world.settled();
+  expect(await world.keys()).toBe(before);
+});

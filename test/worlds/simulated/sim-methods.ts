@@ -1,0 +1,144 @@
+/**
+ * The agent methods that a coordinator command may call. The real handlers serve those that use only `AgentHost`. The
+ * others open sockets, start programs or sign certificates, so they are modelled here.
+ */
+import { type AgentMethods, Fault, type Handlers } from '@etcd-agent/protocol';
+import { apply } from './etcd-apply.js';
+import { cloneDisk } from './etcd-disk.js';
+import type { SimHost } from './sim-host.js';
+
+export const realMethods: ReadonlySet<keyof AgentMethods> = new Set([
+  'agent.hello',
+  'agent.level',
+  'etcd.restart',
+  'etcd.start',
+  'etcd.trial',
+  'heal.status',
+  'maintenance.hold',
+  'member.remove',
+  'node.dependents',
+  'node.observe',
+  'operation.look',
+  'operation.place',
+  'operation.putBack',
+  'operation.quarantine',
+  'operation.stage',
+  'operation.start',
+  'peer.latency',
+  'pki.installed',
+  'spec.apply',
+  'spec.get',
+  'spec.restore',
+] as const);
+
+type Models = Partial<Handlers<AgentMethods, SimHost>>;
+
+const snapshotMethods: Models = {
+  'snapshot.beginBinary': async ({ sha256, bytes }, host) => ({
+    received: host.snapshots.has(sha256) ? bytes : 0,
+  }),
+  async 'snapshot.binaryPiece'({ sha256, attachment }, host) {
+    host.snapshots.add(sha256);
+    return { received: attachment.length };
+  },
+  'snapshot.verify': async ({ sha256 }, host) => host.snapshot(sha256).stored,
+  'snapshot.forget': async ({ sha256 }, host) => ({ removed: host.snapshots.delete(sha256) }),
+  'snapshot.list': async (_, host) => ({
+    directory: '/snapshots',
+    freeBytes: host.freeBytes(),
+    snapshots: [...host.snapshots].map((sha256) => host.snapshot(sha256).stored),
+    schedule: null,
+  }),
+  async 'snapshot.readBinary'({ sha256 }, host) {
+    const { file } = host.snapshot(sha256);
+    return { bytes: file.length, attachment: new Uint8Array(file) };
+  },
+  /** Replays the whole log of the quarantined data, as the agent's temporary etcd does. */
+  async 'snapshot.ofOperation'({ operation }, host) {
+    const found = host.disk.members().find(({ path }) => path.includes(`.quarantine-${operation}`));
+    if (found === undefined) throw new Fault('refused', 'this operation has moved no data aside');
+    const copy = cloneDisk(found.disk);
+    for (const { command } of copy.log.slice(copy.applied.index)) apply(copy.applied, command);
+    const { stored } = host.outside.snapshots.save(copy);
+    host.snapshots.add(stored.sha256);
+    return stored;
+  },
+};
+
+/** Hosts keep their initial certificates, which already cover the address after a move. */
+const certificateMethods: Models = {
+  'pki.request': async (_, { outside: { identity } }) => ({
+    etcd: identity.etcd.request,
+    peer: identity.peer.request,
+  }),
+  'pki.rehearse': async () => ({ kind: 'served' }),
+  'pki.peerError': async () => ({ error: null }),
+  'pki.replace': async () => ({ problem: null }),
+  'pki.revocations': async (_, { revoked }) => ({
+    lists: { etcd: [...revoked.etcd], peer: [...revoked.peer] },
+  }),
+  async 'pki.revoke'({ etcd, peer }, { revoked }) {
+    for (const serial of etcd) revoked.etcd.add(serial);
+    for (const serial of peer) revoked.peer.add(serial);
+    return {};
+  },
+};
+
+/** Every check of a host passes. */
+const checkMethods: Models = {
+  'disk.report': unsupported,
+  'preflight.security': unsupported,
+  async 'preflight.begin'(_, host) {
+    const { observedAt, service, dataDir } = await host.answer('node.observe', { etcd: 'leave' });
+    const port = { kind: host.service.process === undefined ? 'listening' : 'ownEtcd' } as const;
+    return {
+      now: observedAt,
+      etcd: installedEtcd(host),
+      service: { manager: host.service.flavour, state: service, unit: { style: 'ours', detail: '' } },
+      addresses: host.machine.addresses,
+      dataDir: host.spec() === undefined ? { kind: 'missing' } : dataDir,
+      disk: { kind: 'measured', freeBytes: host.freeBytes(), fsyncMsMedian: 1, fsyncMsMax: 1 },
+      account: { kind: 'notUsed' },
+      ports: { client: port, peer: port },
+    };
+  },
+  'preflight.probe': async ({ targets }) => ({
+    results: targets.map((target) => ({ target, outcome: { kind: 'connected' }, ms: 1 })),
+  }),
+  'preflight.end': async () => ({}),
+  'rehearsal.checkHost': async () => ({ problems: [], awaitsProbe: false, databaseBytes: null }),
+  'rehearsal.run': async () => ({ kind: 'served' }),
+  'etcd.clients': async () => ({ clients: [] }),
+  'etcd.connections': async () => ({ incoming: [], own: [] }),
+  'etcd.plaintextConnections': async () => ({ incoming: [], own: [] }),
+  'etcd.upgradeFacts': async (_, host) => ({
+    freeBytes: host.freeBytes(),
+    memberChangesInLog: null,
+    v2Keys: 0,
+    v2Requests: 0,
+  }),
+  async 'etcd.storedMembers'(_, host) {
+    const members = host.disk.member(host.spec()!.etcd.dataDir)?.applied.members ?? [];
+    return { members: members.map(({ id, role, peerURLs }) => ({ id, role, peerURLs: [...peerURLs] })) };
+  },
+  'install.look': async (_, host) => ({
+    etcd: installedEtcd(host),
+    installed: null,
+    directory: null,
+    architecture: 'x64',
+    installPackage: { kind: 'unavailable', why: 'the simulation has no package manager' },
+    held: null,
+    unfinished: false,
+  }),
+};
+
+export const modelledMethods: Models = { ...snapshotMethods, ...certificateMethods, ...checkMethods };
+
+function installedEtcd({ program }: SimHost) {
+  return { kind: 'found', path: '/usr/bin/etcd', version: program } as const;
+}
+
+/** The coordinator continues without the response, as it does with an older agent. */
+function unsupported(): Promise<never> {
+  return Promise.reject(new Fault('unknownMethod', 'the method is not simulated'));
+}

@@ -1,0 +1,79 @@
+/** Repeats a repair or an operation with a fault at each step of its undisturbed run, until an invariant breaks. */
+import { rotatingSample } from '../../support/rotation.js';
+import { type FaultPoint, faultPointsOf } from './fault-points.js';
+import { type Operation, runOperation } from './run-operation.js';
+import { type Repair, runRepair } from './run-repair.js';
+import type { Verdict } from './run-seed.js';
+import type { ClusterOptions } from './sim-cluster.js';
+
+/** `stride` selects every nth fault. It is greater than 1 if another sweep has similar steps and gets every fault. */
+export type Sweep = { readonly stride: number } & (
+  | { readonly repair: Repair }
+  | { readonly operation: Operation; readonly victim: 'host' | 'coordinator' }
+);
+
+/** Power losses and faults before an action resemble a kill of the agent after it, so only every nth is injected. */
+const similarFaultStride = 12;
+
+/**
+ * Steps that change neither the cluster nor the state from which a command resumes. A kill after one of them has the
+ * same result as a kill after the previous step.
+ */
+const passiveSteps = [
+  /^(answer of|append audit\.jsonl)/,
+  /^(agent|node|peer|preflight|rehearsal)\./,
+  /^\w+\.(look|list|verify|readBinary|beginBinary|hold|trial|connections|upgradeFacts) /,
+  /^pki\.(installed|revocations|request|rehearse) /,
+];
+
+export async function runSweep(sweep: Sweep, parts?: ClusterOptions['parts']): Promise<Verdict> {
+  let last: Verdict | undefined;
+  for await (const verdict of runsOf(sweep, parts)) {
+    last = verdict;
+    if (verdict.breaches.length > 0) break;
+  }
+  return last!;
+}
+
+async function* runsOf(sweep: Sweep, parts: ClusterOptions['parts']): AsyncGenerator<Verdict> {
+  if ('repair' in sweep) {
+    const undisturbed = await runRepair(sweep.repair, undefined, parts);
+    yield undisturbed;
+    for (const fault of sample(faultPointsOf(undisturbed.steps), sweep)) {
+      const verdict = await runRepair(sweep.repair, fault, parts);
+      requireSameStep(verdict.steps[fault.act]?.what, undisturbed.steps[fault.act]!.what);
+      yield verdict;
+    }
+    return;
+  }
+  const undisturbed = await runOperation(sweep.operation);
+  yield undisturbed;
+  if (sweep.victim === 'host') {
+    for (const fault of sample(hostFaults(faultPointsOf(undisturbed.steps)), sweep))
+      yield runOperation(sweep.operation, fault);
+    return;
+  }
+  const steps = [...undisturbed.commandSteps.entries()].filter(
+    ([, what]) => !passiveSteps.some((pattern) => pattern.test(what)),
+  );
+  for (const [step, what] of sample(steps, sweep)) {
+    const verdict = await runOperation(sweep.operation, { victim: 'coordinator', step });
+    requireSameStep(verdict.commandSteps[step], what);
+    yield verdict;
+  }
+}
+
+function hostFaults(all: readonly FaultPoint[]): FaultPoint[] {
+  const isAgentKill = ({ victim, moment }: FaultPoint) => victim === 'agent' && moment !== 'before';
+  const similar = all.filter((fault) => fault.victim !== 'etcd' && !isAgentKill(fault));
+  return [...all.filter(isAgentKill), ...rotatingSample(similar, similarFaultStride)];
+}
+
+function sample<T>(faults: readonly T[], { stride }: Sweep): readonly T[] {
+  if (faults.length < stride) throw new Error(`the undisturbed run has only ${faults.length} steps`);
+  return rotatingSample(faults, stride);
+}
+
+function requireSameStep(actual: string | undefined, expected: string): void {
+  if (actual !== expected) throw new Error(`the run diverged: ${actual} instead of ${expected}`);
+}
