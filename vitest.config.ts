@@ -96,7 +96,6 @@ export default defineConfig({
           ...compiledWorkspaces,
           globalSetup: ['test/hosts/lab/leftovers.ts'],
           ...timeouts,
-          // A checkout has two lab slots.
           maxWorkers: 2,
           sequence: { groupOrder: 4 },
         },

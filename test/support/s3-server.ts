@@ -13,10 +13,6 @@ import { waitFor } from './wait.js';
 
 export const s3Missing = Object.keys(s3Packages).some((name) => !existsSync(s3Program(name as S3Program)));
 
-/** The title of a skipped test, in the form that the summary of a test run lists. */
-export const s3NotRun = (what: string) =>
-  `${what} (not run here: SeaweedFS, age or rclone is not installed; npm run test:all needs micromamba for that)`;
-
 export const ageProgram = () => s3Program('age');
 export const rcloneProgram = () => s3Program('rclone');
 

@@ -7,11 +7,12 @@
  * To keep idle time cheap, a heartbeat between a connected, up-to-date leader and follower updates both directly,
  * without a message. etcd-process.ts handles message transport.
  */
-import { type MemberId, quorum } from '@etcd-agent/etcd';
+import type { MemberId } from '@etcd-agent/etcd';
 import type { SimChance } from './chance.js';
 import type { SimClock } from './clock.js';
 import { apply, changesMembers, type Outcome } from './etcd-apply.js';
 import { type Command, type EtcdDisk, type LogEntry, lastOf, type MemberRow } from './etcd-disk.js';
+import { majority } from './majority.js';
 
 export type RaftMessage =
   | {
@@ -120,7 +121,7 @@ export class Raft {
       const peer = this.outside.peer(id);
       return peer !== undefined && peer.term === this.term && peer.leader === this.id;
     });
-    return followers.length >= quorum(this.#voters().length);
+    return followers.length >= majority(this.#voters().length);
   }
 
   /** Shifts the timers after a SIGSTOP of `ms`, so that no time has passed for this process. */
@@ -274,7 +275,7 @@ export class Raft {
     const votes = this.#votes;
     if (votes === undefined || this.role !== 'candidate') return;
     const voters = this.#voters();
-    if (voters.filter((id) => votes.from.has(id)).length < quorum(voters.length)) return;
+    if (voters.filter((id) => votes.from.has(id)).length < majority(voters.length)) return;
     if (votes.pre) this.#campaign('inEarnest');
     else this.#lead();
   }
@@ -421,7 +422,7 @@ export class Raft {
     const voters = this.#voters();
     if (voters.length === 0) return;
     const matches = voters.map((id) => this.progress.get(id)?.match ?? 0).sort((a, b) => b - a);
-    const agreed = matches[quorum(voters.length) - 1]!;
+    const agreed = matches[majority(voters.length) - 1]!;
     const { hardState, log } = this.disk;
     if (agreed <= hardState.commit || this.#termAt(agreed) !== this.term) return;
     for (let at = hardState.commit; at < agreed; at++) this.outside.committed(log[at]!);
@@ -447,7 +448,7 @@ export class Raft {
     const heard = this.#voters().filter(
       (id) => id === this.id || clock.nowMs - (this.progress.get(id)?.heardAtMs ?? 0) <= electionMs,
     );
-    return heard.length >= quorum(this.#voters().length || 1);
+    return heard.length >= majority(this.#voters().length || 1);
   }
 
   #expireLeases(): void {

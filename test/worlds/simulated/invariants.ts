@@ -2,11 +2,12 @@
  * The invariants that must hold at every moment of a run. Each violation is recorded with its number and time, and
  * fails the run. run-seed.ts checks I6, that the cluster ends up healthy.
  */
-import { type ClusterId, type MemberId, quorum } from '@etcd-agent/etcd';
+import type { ClusterId, MemberId } from '@etcd-agent/etcd';
 import { AgentKnowledge } from './agent-knowledge.js';
 import type { ClusterRecord } from './coordinator-core.js';
 import { type EtcdDisk, type LogEntry, lastOf } from './etcd-disk.js';
 import type { EtcdObserver } from './etcd-model.js';
+import { majority } from './majority.js';
 import { OperationInvariants } from './operation-invariants.js';
 import type { SimCluster } from './sim-cluster.js';
 import { hasWrittenDecision } from './sim-events.js';
@@ -332,7 +333,7 @@ export class Invariants {
 
   #hasQuorum(truth: ClusterTruth): boolean {
     const voters = votersOf(truth);
-    return this.#well(voters, 0).length >= quorum(voters.length);
+    return this.#well(voters, 0).length >= majority(voters.length);
   }
 
   /**
@@ -341,11 +342,11 @@ export class Invariants {
    */
   #isWell(voter: MemberTruth, voters: readonly MemberTruth[]): boolean {
     const running = voters.filter((each) => this.#runs(each));
-    if (running.length < quorum(voters.length) || !running.includes(voter)) return false;
+    if (running.length < majority(voters.length) || !running.includes(voter)) return false;
     return running.some(
       (leader) =>
         this.#hears(leader, voter) &&
-        running.filter((each) => this.#hears(leader, each)).length >= quorum(voters.length),
+        running.filter((each) => this.#hears(leader, each)).length >= majority(voters.length),
     );
   }
 
@@ -382,7 +383,7 @@ export class Invariants {
     if (truth?.members.get(id)?.role !== 'voter') return;
     const voters = votersOf(truth);
     const well = this.#well(voters, staleMsMax).filter((each) => each.id !== id).length;
-    const needed = Math.max(quorum(voters.length), voters.length > 1 ? quorum(voters.length - 1) : 1);
+    const needed = Math.max(majority(voters.length), voters.length > 1 ? majority(voters.length - 1) : 1);
     if (well < needed)
       this.#breach(
         'I3',
@@ -504,7 +505,7 @@ export class Invariants {
       .map(({ id }) => disks.find((disk) => disk.clusterId === clusterId && disk.memberId === id))
       .map((disk) => (disk === undefined ? 0 : lastOf(disk).index))
       .sort((a, b) => b - a);
-    const carried = ends[quorum(voters.length) - 1] ?? 0;
+    const carried = ends[majority(voters.length) - 1] ?? 0;
     this.#carriedIndex.set(clusterId, Math.min(carried, this.#carriedIndex.get(clusterId) ?? carried));
   }
 

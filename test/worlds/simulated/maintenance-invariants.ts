@@ -9,7 +9,6 @@
  * - I18: A member is never stopped because it is being defragmented online, or started while that happens offline.
  * - I19: If live data fills the quota, the agents report it and the number of their actions is bounded.
  */
-import { defragMsMax } from '@etcd-agent/etcd';
 import type { AppliedState } from './etcd-disk.js';
 import type { EtcdObserver, RunningEtcd } from './etcd-model.js';
 import type { Invariants } from './invariants.js';
@@ -21,6 +20,8 @@ import type { AgentAction } from './sim-host.js';
 const staleMsMax = 6_000;
 /** On etcd 3.3, agents read the alarm list only once a minute. */
 const alarmStaleMsMax = 60_000 + staleMsMax;
+/** The time that a small database gets for a defragmentation. */
+const defragMsMax = 60_000;
 const sampleMs = 250;
 const nearQuotaBytes = 0.8 * quotaBytes;
 /** Faults after which an agent has its own reason to stop the member. */
@@ -175,9 +176,9 @@ export class MaintenanceInvariants {
   #passesForHung(node: string): boolean {
     const requester = this.#requesters.get(node);
     const isUnreported =
-      !this.#was(`defragments ${node}`, defragMsMax({})) ||
+      !this.#was(`defragments ${node}`, defragMsMax) ||
       this.#was(`silent ${requester}`, staleMsMax) ||
-      (requester !== node && this.#was(`silent ${requester}`, defragMsMax({})));
+      (requester !== node && this.#was(`silent ${requester}`, defragMsMax));
     return isUnreported && this.#was('alarm', alarmStaleMsMax);
   }
 
@@ -189,7 +190,7 @@ export class MaintenanceInvariants {
     // After its timeout, a defragmentation cannot be distinguished from a hang.
     const isBusy =
       this.#running().some((each) => each.node === node && each.defragmenting) &&
-      this.#was(`defragments ${node}`, defragMsMax({}));
+      this.#was(`defragments ${node}`, defragMsMax);
     this.#require(
       !isBusy || this.#hasMemberFault(node),
       'I18',

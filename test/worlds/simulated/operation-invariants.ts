@@ -5,9 +5,10 @@
  * - I11: During a hold, only the operation acts.
  * - I12: Only data of previous clusters is moved aside for the operation.
  */
-import { quorum } from '@etcd-agent/etcd';
+
 import type { ClusterRecord } from './coordinator-core.js';
 import type { Command } from './etcd-disk.js';
+import { majority } from './majority.js';
 import type { SimCluster } from './sim-cluster.js';
 import type { AgentAction } from './sim-host.js';
 import type { SimProcess } from './sim-process.js';
@@ -70,7 +71,7 @@ export class OperationInvariants {
     if (this.#firstWriteMs === undefined) return;
     // Nodes that cannot know of the new cluster keep serving if they form a quorum of the old one.
     const unheard = voters.filter((node) => !this.#hasHeard(node));
-    if (unheard.length < quorum(voters.length))
+    if (unheard.length < majority(voters.length))
       this.breach('I10', `cluster ${clusterId} acknowledges ${command.kind} although a newer cluster exists`);
   }
 
