@@ -39,6 +39,8 @@ function defineTests(lab: Lab): void {
   beforeAll(async () => {
     await initialise(lab);
     await startAgents(lab);
+    // This enrols the agents, which a dry run does not.
+    await lab.expect(0, 'check');
   });
 
   test.each([
