@@ -8,7 +8,7 @@ import { readClaims } from './claims.js';
 export const shards = 8;
 
 /** Beyond the minimum, a job starts only while CPU time is idle: an overloaded machine causes timeouts. */
-export const jobsAtOnce = { min: 3, typical: 4, max: 6 } as const;
+export const jobsAtOnce = { min: 3, typical: 3.4, max: 6 } as const;
 const idleCoresMin = 0.3;
 
 /** The margin for a job that takes longer than its listed duration. */

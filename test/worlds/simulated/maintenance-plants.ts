@@ -49,7 +49,7 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   },
   leaderGoesFirst: {
     breaks: ['I15'],
-    seed: 2,
+    seed: 5,
     plant: seenBy('defragment', (observed) => ({
       ...observed,
       durations: { ...observed.durations, defragDue: Number.POSITIVE_INFINITY },
