@@ -5,6 +5,7 @@
 import * as z from 'zod';
 import { storedCommand } from '../../base/advice/coordinator.js';
 import { localDisk } from '../../base/local-disk.js';
+import type { AuditSpan } from '../state/audit-files.js';
 import type { StateDir } from '../state/state-dir.js';
 import { audit } from './audit.js';
 
@@ -89,8 +90,8 @@ export interface AuditLog {
   readonly unreadable: readonly number[];
 }
 
-export async function readAuditLog(state: StateDir): Promise<AuditLog> {
-  return parseAuditLog((await state.text('audit.jsonl')) ?? '');
+export async function readAuditLog(state: StateDir, span: AuditSpan = 'all'): Promise<AuditLog> {
+  return parseAuditLog(await state.auditText(span));
 }
 
 /** Returns the description of the command that currently holds the state lock, if any. */
@@ -103,7 +104,7 @@ export async function runningCommand(state: StateDir): Promise<string | undefine
  * not since been rerun successfully. Older operations are ignored, because resuming one could revert a newer change.
  */
 export async function interruptedChange(state: StateDir): Promise<AuditRecord | undefined> {
-  const text = (await state.text('audit.jsonl')) ?? '';
+  const text = await state.auditText('recent');
   // Parse only the relevant lines, because the log can grow large when commands run on a schedule.
   const at = text.lastIndexOf('"resume":');
   if (at < 0) return undefined;
@@ -135,12 +136,12 @@ export function parseAuditLog(text: string): AuditLog {
     else take(records, index + 1, parsed.data);
   }
   const all = [...records.values()];
-  return { records: all.map((record, at) => settled(record, all.slice(at + 1))), unreadable };
+  return { records: all.map(settled), unreadable };
 }
 
-function settled(record: AuditRecord, later: readonly AuditRecord[]): AuditRecord {
+function settled(record: AuditRecord, at: number, all: readonly AuditRecord[]): AuditRecord {
   if (record.outcome !== 'unfinished' && record.outcome !== 'failed') return record;
-  const by = later.find(
+  const by = all.slice(at + 1).find(
     ({ action, nodes, outcome: how, before, after }) =>
       how === 'ok' &&
       (before?.undoes === record.id ||

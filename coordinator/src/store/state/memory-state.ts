@@ -1,4 +1,5 @@
 /** A copy of a state directory that exists only in memory, for planning without writing its keys to disk. */
+import { auditFile } from './audit-files.js';
 import type { StateFiles } from './sealed.js';
 import { StateDir } from './state-dir.js';
 
@@ -27,6 +28,10 @@ export class MemoryState extends StateDir {
 
   override async append(line: string, ...parts: string[]): Promise<void> {
     await this.write(`${(await this.text(...parts)) ?? ''}${line}`, ...parts);
+  }
+
+  override async auditText(): Promise<string> {
+    return this.files.get(auditFile) ?? '';
   }
 
   override async remove(...parts: string[]): Promise<void> {

@@ -10,6 +10,7 @@ import { coordinator } from '../../base/advice/coordinator.js';
 import { ifNoExport, importExport, refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { localDisk } from '../../base/local-disk.js';
+import { type AuditSpan, auditFile, readAuditFiles, rotateAuditFiles } from './audit-files.js';
 import { leftoversIn } from './leftovers.js';
 import { readStateFile } from './read-state-file.js';
 
@@ -221,7 +222,13 @@ export class StateDir {
   }
 
   async append(line: string, ...parts: string[]): Promise<void> {
+    // A failed rotation must not block the command. The next line tries again.
+    if (parts[0] === auditFile) await rotateAuditFiles(this.path).catch(() => {});
     await localDisk.files.appendDurable(this.file(...parts), line, secret);
+  }
+
+  auditText(span: AuditSpan): Promise<string> {
+    return readAuditFiles(this.path, span);
   }
 
   async remove(...parts: string[]): Promise<void> {

@@ -1,4 +1,5 @@
 /** Selects the files of the state directory that exports and backups contain. */
+import { auditFile } from './audit-files.js';
 import type { StateFiles } from './sealed.js';
 import type { StateDir } from './state-dir.js';
 
@@ -14,7 +15,7 @@ export async function readStateFiles(state: StateDir): Promise<StateFiles> {
     for (const name of await state.names(folder)) if (!name.startsWith('.')) paths.push(`${folder}/${name}`);
   const files: Record<string, string> = {};
   for (const path of paths.sort()) {
-    const text = await state.text(path);
+    const text = await (path === auditFile ? state.auditText('recent') : state.text(path));
     if (text !== undefined) files[path] = text;
   }
   return files;

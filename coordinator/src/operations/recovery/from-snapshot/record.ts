@@ -158,6 +158,6 @@ export function hasMovedSince(
 /** Returns no choices if there is no operation, or if the audit log lacks it. */
 export async function readStartedWith(state: StateDir, operation: string | undefined): Promise<StartedWith> {
   if (operation === undefined) return {};
-  const { records } = await readAuditLog(state);
+  const { records } = await readAuditLog(state, 'recent');
   return records.find(({ id }) => id === operation)?.before ?? {};
 }
