@@ -37,7 +37,7 @@ const bots: readonly ChatBot[] = [
       }
       return { url: signed, document: { msgtype: 'text', text: { content } } };
     },
-    throttled: [130101, 410100],
+    throttled: [130101, 410100, 660026],
     rejected: [430101, 430102, 430104],
   },
   {
@@ -99,11 +99,12 @@ export function botAnswer(
     .replace(/, hint: .*/s, '')
     .replace(/[\p{C}\s]+/gu, ' ')
     .slice(0, reasonLengthMax);
-  return { ...classify(bot, answer.code), message: `${bot.name} answered error ${answer.code}: ${reason}` };
+  return { ...classify(bot, answer.code, reason), message: `${bot.name} answered error ${answer.code}: ${reason}` };
 }
 
-function classify({ throttled, rejected, signs }: ChatBot, code: number): Omit<DeliveryProblem, 'message'> {
-  if (throttled.includes(code))
+function classify({ throttled, rejected, signs }: ChatBot, code: number, reason: string): Omit<DeliveryProblem, 'message'> {
+  // Feishu uses code 9499 both for throttling and for a malformed request.
+  if (throttled.includes(code) || /too many request/i.test(reason))
     return { kind: 'rateLimited', likelyCause: 'The bot has received too many messages.' };
   if (rejected.includes(code))
     return { kind: 'rejected', likelyCause: 'The content filter of the service blocked the message.' };

@@ -123,6 +123,8 @@ test.each([
   [dingTalk, 200, '{"errcode":430101,"errmsg":"unsafe link"}', 'rejected', 'unsafe link'],
   [feishu, 200, '{"code":19001,"msg":"bad\\ntoken s3cret-token"}', 'accessDenied', 'bad token ***'],
   [feishu, 400, '{"code":9499,"msg":"Bad Request"}', 'rejected', '9499: Bad Request'],
+  [dingTalk, 200, '{"errcode":660026,"errmsg":"sending too many messages per minute"}', 'rateLimited', '660026'],
+  [feishu, 400, '{"code":9499,"msg":"too many request"}', 'rateLimited', '9499: too many request'],
   [feishu, 400, '{"code":11232,"msg":"frequency limited"}', 'rateLimited', 'frequency limited'],
   [weCom, 200, '{"errcode":45009,"errmsg":"api freq out of limit, hint: [1]"}', 'rateLimited', /limit$/],
   [weCom, 200, '<html>s3cret-token</html>', 'badResponse', 'no result code'],
