@@ -295,7 +295,7 @@ export function checkVersionSupport(version: EtcdVersion): VersionSupport {
   if (!isListed(minor)) {
     return {
       kind: 'warn',
-      why: `etcd ${minor} is newer than any known version and is treated as ${newestMinor}`,
+      why: `etcd ${minor} is newer than any known version and is treated as ${newestMinor}; recover may be unable to read its data`,
     };
   }
   if (/^\d+\.\d+\.\d+[-~]/.test(text)) {

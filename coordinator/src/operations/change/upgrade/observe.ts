@@ -84,6 +84,7 @@ export async function readUpgradeFacts(
     members,
     agentLevels: levels,
     options: cluster.topology.etcd.options ?? {},
+    archivesLog: cluster.topology.snapshots?.continuous === true,
     quotaBytes: effectiveQuota(cluster.topology.etcd),
     authEnabled: needsAuth ? await withAccess(maintenance, (access) => access.isOn()) : undefined,
     downgradeTarget: await downgradeTarget(state, credentials),

@@ -9,6 +9,8 @@ export interface UpgradeFacts {
   readonly agentLevels: ReadonlyMap<string, number>;
   /** `etcd.options` from the topology. */
   readonly options: Readonly<Record<string, string>>;
+  /** Whether the topology sets `snapshots.continuous`. */
+  readonly archivesLog: boolean;
   /** The backend quota that members will have after restarting. */
   readonly quotaBytes: number;
   /** Whether etcd authentication is enabled. Undefined if authentication does not affect this upgrade. */

@@ -10,12 +10,13 @@ import {
   isAtLeast,
   isOlderMinor,
   minorOf,
+  replayObjection,
   skipsMinor,
   upgradeFloors,
 } from '@etcd-agent/etcd';
 import { sizeText } from '@etcd-agent/protocol';
 import { coordinator, sameCommand, withoutDryRun } from '../../../../base/advice/coordinator.js';
-import { refusals } from '../../../../base/advice/refusals.js';
+import { editTopology, refusals } from '../../../../base/advice/refusals.js';
 import { Failure } from '../../../../base/failure.js';
 import { oldestOf } from '../../../../cluster/agents/plan/versions.js';
 import { divergenceText } from '../../../../cluster/auth/plan/authentication.js';
@@ -45,6 +46,7 @@ export function checkGates(facts: UpgradeFacts): void {
       ? [judgement]
       : [
           ...authGate(facts),
+          ...archiveGate(facts),
           ...remainingMembers(facts).flatMap((member) =>
             [pathGate, floorGate, diskGate, memberListGate, v2Gate]
               .flatMap((gate) => gate(member, facts) ?? [])
@@ -76,6 +78,19 @@ function authGate({ members, target, authEnabled }: UpgradeFacts): Blocker[] {
     {
       why,
       next: [`${coordinator()} auth disable`, withoutDryRun(), `${coordinator()} auth enable`].join('\n'),
+    },
+  ];
+}
+
+/** Blocks an upgrade that would stop the log archive, unless it has already started. */
+function archiveGate(facts: UpgradeFacts): Blocker[] {
+  const reason = replayObjection(facts.target.version);
+  const hasStarted = remainingMembers(facts).length < facts.members.length;
+  if (!facts.archivesLog || reason === undefined || hasStarted) return [];
+  return [
+    {
+      why: `the log archive would stop: ${reason}`,
+      next: `upgrade to an etcd-agent release that supports this etcd, or ${editTopology('remove snapshots.continuous')}`,
     },
   ];
 }

@@ -49,6 +49,7 @@ function cluster(from: string, to: string, change: Partial<MemberFacts> = {}): U
     members,
     agentLevels: new Map([['n0', 3]]),
     options: {},
+    archivesLog: false,
     quotaBytes: 2 * GiB,
     authEnabled: false,
     downgradeTarget: undefined,
@@ -87,6 +88,14 @@ it.each([
   ['3.6.17', '3.6.17', ''],
 ])('changing etcd from %s to %s has the steps: %s', (from, to, steps) => {
   expect(kinds({ ...cluster(from, to), agentLevels: previousAgents })).toBe(steps);
+});
+
+it('an upgrade that would stop the log archive is refused, unless it has started', () => {
+  const archiving = (from: string, to: string) => refusal({ ...cluster(from, to), archivesLog: true });
+  expect(archiving('3.7.5', '3.8.0')).toContain('the log archive would stop');
+  expect(archiving('3.8.0 3.7.5 3.7.5', '3.8.0')).toMatch(/^accepted/);
+  expect(archiving('3.6.17', '3.7.5')).toMatch(/^accepted/);
+  expect(refusal(cluster('3.7.5', '3.8.0'))).toMatch(/^accepted/);
 });
 
 const stored = (rows: object[]) => ({ storedMembers: { kind: 'read', rows } }) as Partial<MemberFacts>;
