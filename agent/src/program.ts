@@ -14,6 +14,7 @@ const descriptions: Readonly<Record<ConfigKey, string>> = {
   etcdBinary: 'etcd binary to run; auto prefers a binary installed by the coordinator over /usr/bin/etcd',
   etcdConfigDir: 'directory for etcd.conf and the PEM files',
   etcdUser: "user to run etcd as; leave empty for the agent's user",
+  s3CredentialProcess: "command that prints S3 credentials in AWS's credential_process format",
   logLevel: 'trace, debug, info, warn or error',
 };
 

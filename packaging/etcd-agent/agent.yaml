@@ -21,5 +21,8 @@
 #etcdConfigDir: /etc/etcd
 #etcdUser: etcd
 
+# A command that prints short-lived S3 credentials in AWS's credential_process format.
+#s3CredentialProcess: ""
+
 # trace, debug, info, warn or error.
 #logLevel: info

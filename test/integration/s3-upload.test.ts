@@ -1,6 +1,6 @@
 /** Real agents upload their snapshots to SeaweedFS, through a TLS front that injects faults. The tests run in order. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import {
@@ -130,6 +130,43 @@ describe.runIf(needs('s3'))('snapshot uploads', () => {
     const names = [await upload(), await upload()];
     expect(await complete()).toEqual([...names.toReversed(), old]);
     expect(await bucket.list(`${base}notes.txt`)).toHaveLength(1);
+  });
+
+  test("a host's own program supplies the credentials, and status reports a failed renewal without its output", async () => {
+    const { accessKeyId: AccessKeyId, secretAccessKey: SecretAccessKey } = s3.credentials.full;
+    const print = `#!/bin/sh\necho '${JSON.stringify({ Version: 1, AccessKeyId, SecretAccessKey })}'`;
+    for (const name of ['own', 'hosts']) writeFileSync(file(name), print, { mode: 0o700 });
+    writeFileSync(file('credentials'), `credential_process = ${file('own')}`);
+    const refused = await apply(6);
+    expect(refused.stdout + refused.stderr).toContain('Set s3CredentialProcess');
+
+    const configure = async (text: string) => {
+      await node.stopAgent();
+      writeFileSync(node.configFile, text);
+      await node.startAgent();
+    };
+    const original = readFileSync(node.configFile, 'utf8');
+    await configure(`${original}\ns3CredentialProcess: ${file('hosts')}\n`);
+    await apply();
+    expect(JSON.parse(readFileSync(credentialsOn(node), 'utf8')).credentials).toEqual({});
+    const first = await upload();
+    expect((await run(['snapshot', 'list'])).stdout).toContain(first);
+
+    writeFileSync(file('hosts'), `${print} | tee /dev/stderr\nexit 7`);
+    const cacheFile = join(node.runDir, 's3-credentials.json');
+    expect(statSync(cacheFile).mode & 0o777).toBe(0o600);
+    const cache = JSON.parse(readFileSync(cacheFile, 'utf8'));
+    writeFileSync(cacheFile, JSON.stringify({ ...cache, issued: { ...cache.issued, atMs: 0 } }));
+    const second = await upload();
+    expect(await complete()).toContain(second);
+    expect((await run(['status'])).document.uploads.failures).toMatchObject([
+      { kind: 'credentialProcessFailed', message: expect.stringContaining('exited with code 7') },
+    ]);
+
+    await configure(original);
+    for (const path of [cacheFile, file('own'), file('hosts')]) rmSync(path);
+    useCredentials(s3.credentials.full);
+    await apply();
   });
 
   test('a hung upload does not block stopping the agent, does not count as complete, and is retried after the agent restarts', async () => {

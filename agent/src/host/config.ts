@@ -2,6 +2,7 @@
  * The agent's configuration. Flags override environment variables, which override the YAML file. etcd's own settings
  * come from the member spec sent by the coordinator, not from this configuration.
  */
+import { commandWords } from '@etcd-agent/offsite/formats';
 import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
@@ -45,6 +46,14 @@ export const configSchema = z.strictObject({
   etcdConfigDir: pathSchema.default('/etc/etcd'),
   /** The account that etcd runs as. If empty, etcd runs as the agent's user. */
   etcdUser: accountName.default('etcd'),
+  /** A command that prints S3 credentials. If empty, the agent uses the keys that the coordinator sends. */
+  s3CredentialProcess: z
+    .string()
+    .refine(
+      (command) => command === '' || commandWords(command)?.[0]?.startsWith('/'),
+      'must start with the absolute path of a program, and close its quotes',
+    )
+    .default(''),
   logLevel: z
     .enum([...logLevels, 'warning'], { error: `must be one of ${logLevels.join(', ')}` })
     .transform((level) => (level === 'warning' ? 'warn' : level))

@@ -2,6 +2,7 @@
  * Drives the archive worker and reports its state. It shares no lock with healing, and all reading, compression and
  * uploading happens in the worker.
  */
+import { workerConfig } from '../uploads/credentials.js';
 import { parseEtcdVersion, type RevisionSample, replayObjection } from '@etcd-agent/etcd';
 import { type ArchiveStatus, historyOf, type MemberSpec, type UploadConfig } from '@etcd-agent/protocol';
 import type { Healer } from '../../heal/healer.js';
@@ -238,7 +239,7 @@ export class Archiver {
       active,
     );
     return {
-      config,
+      config: workerConfig(this.host, config),
       cluster: cluster.name,
       destination,
       delayMs,

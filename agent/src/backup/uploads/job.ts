@@ -1,8 +1,8 @@
 /** Runs upload jobs in a worker process, so that neither encryption nor an unresponsive bucket can delay the agent. */
+import type { WorkerConfig } from './credentials.js';
 import { describeResult } from '@etcd-agent/platform';
 import {
   destinationCheckSchema,
-  type UploadConfig,
   uploadedSnapshotSchema,
   uploadProblemSchema,
 } from '@etcd-agent/protocol';
@@ -30,7 +30,7 @@ export const queuedSnapshotSchema = z.strictObject({
 export type QueuedSnapshot = z.infer<typeof queuedSnapshotSchema>;
 
 export interface Sender {
-  readonly config: UploadConfig;
+  readonly config: WorkerConfig;
   readonly cluster: string;
   readonly node: string;
 }

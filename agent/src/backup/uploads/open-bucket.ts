@@ -1,8 +1,8 @@
+import { credentialsOf, type WorkerConfig } from './credentials.js';
 import { Bucket, type BucketOptions } from '@etcd-agent/offsite';
-import type { UploadConfig } from '@etcd-agent/protocol';
 
 /** For worker processes only. The agent's own process never loads the S3 client. */
-export function openBucket({ settings, credentials, ca }: UploadConfig, options: BucketOptions): Bucket {
-  const { endpoint, bucket, prefix, region, addressing, proxy } = settings;
-  return new Bucket({ endpoint, bucket, prefix, region, addressing, proxy, ca }, credentials, options);
+export function openBucket(config: WorkerConfig, options: BucketOptions): Bucket {
+  const { endpoint, bucket, prefix, region, addressing, proxy } = config.settings;
+  return new Bucket({ endpoint, bucket, prefix, region, addressing, proxy, ca: config.ca }, credentialsOf(config), options);
 }

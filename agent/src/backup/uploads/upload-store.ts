@@ -19,7 +19,7 @@ const progressSchema = z.strictObject({
 });
 export type Progress = z.infer<typeof progressSchema>;
 
-export type UploadHost = Pick<AgentHost, 'files' | 'paths' | 'store' | 'clock' | 'log'>;
+export type UploadHost = Pick<AgentHost, 'config' | 'files' | 'paths' | 'store' | 'clock' | 'log'>;
 
 export class UploadStore {
   private readonly configFile: StateFile<UploadConfig>;

@@ -58,6 +58,7 @@ async function setUp() {
       world.sleeps.push({ ms, end });
     });
   const host = {
+    config: {},
     files: linuxFiles,
     paths: { stateDir, keysDir },
     store: { spec: async () => world.spec },

@@ -3,6 +3,7 @@
  * shares no lock with healing or the snapshot schedule, and all network traffic is in a worker process.
  */
 
+import { readRenewalFailure, renewCredentials, workerConfig } from './credentials.js';
 import { createHash } from 'node:crypto';
 import {
   Fault,
@@ -41,7 +42,7 @@ export class Uploader {
   private worker = new AbortController();
   private readonly loop = new Loop();
   private failures = 0;
-  private readonly reported = { upload: '', prune: '' };
+  private readonly reported = { upload: '', prune: '', renewal: '' };
 
   constructor(
     private readonly host: UploadHost,
@@ -55,6 +56,7 @@ export class Uploader {
       iterate: async () => {
         // A crash can leave the credentials behind after a spec without a destination was stored.
         await this.configure();
+        void this.renew();
         await this.attempt();
       },
       delayMs: () =>
@@ -108,7 +110,7 @@ export class Uploader {
     return {
       config: { sha256: digestOf(config), settings: config.settings },
       newest: newest === null || this.parts.isDiscarded(newest.takenAt) ? null : newest,
-      failure,
+      failure: failure ?? (await readRenewalFailure(this.host)),
     };
   }
 
@@ -123,6 +125,17 @@ export class Uploader {
     throw new Fault('failed', 'the upload was canceled, because the agent is stopping or was reconfigured');
   }
 
+  /** Never rejects. The loop does not wait for it, because a hung program must not delay the agent's shutdown. */
+  private async renew(): Promise<void> {
+    try {
+      const failure = (await this.store.config()) && (await renewCredentials(this.host));
+      if (failure) await this.report('renewal', 'uploads depend on s3CredentialProcess', failure.problem);
+      else this.reported.renewal = '';
+    } catch (error) {
+      this.host.log.error({ err: error }, 'cannot check the S3 credentials');
+    }
+  }
+
   /** Returns undefined if there is nothing to upload or the worker was canceled. */
   private attempt(): Promise<UploadResult | undefined> {
     return this.attempts.run(async () => {
@@ -132,7 +145,7 @@ export class Uploader {
       const { latest, newest } = progressAt(config, await this.store.progress());
       if (latest === null) return undefined;
       if (newest?.takenAt === latest.takenAt) return { kind: 'uploaded', snapshot: newest };
-      const sender = { config, cluster: spec.cluster.name, node: spec.node };
+      const sender = { config: workerConfig(this.host, config), cluster: spec.cluster.name, node: spec.node };
       const file = await this.parts.locate(latest.sha256);
       if (file === undefined) return this.skip(latest);
       const result = await this.parts.runJob({ ...sender, kind: 'upload', file, snapshot: latest }, signal);
@@ -185,7 +198,7 @@ export class Uploader {
   }
 
   /** Records an event, unless it would repeat the previous one. */
-  private async report(job: 'upload' | 'prune', what: string, problem: UploadProblem): Promise<void> {
+  private async report(job: keyof typeof this.reported, what: string, problem: UploadProblem): Promise<void> {
     const { kind, message, likelyCause } = problem;
     if (this.reported[job] === `${what} ${kind}`) return;
     this.reported[job] = `${what} ${kind}`;

@@ -1,4 +1,5 @@
 /** RPC handlers for the snapshots stored on this host, and for their upload to S3-compatible storage. */
+import { workerConfig } from '../../backup/uploads/credentials.js';
 import { type AgentMethods, Fault, type Handlers } from '@etcd-agent/protocol';
 import { refuseDuringOperation } from '../../backup/restore/operation-spec.js';
 import { snapshotMember } from '../../backup/snapshots/snapshot-quarantine.js';
@@ -36,7 +37,7 @@ export const snapshotHandlers: Handlers<SnapshotMethods, CallContext> = {
 
   's3.check'({ config, log }, context) {
     const { cluster, node } = context.identity;
-    return runJob({ kind: 'check', config, log, cluster, node }, onDisconnect(context));
+    return runJob({ kind: 'check', config: workerConfig(context.host, config), log, cluster, node }, onDisconnect(context));
   },
   async 's3.configure'({ config }, { uploader }) {
     await uploader.configure(config);

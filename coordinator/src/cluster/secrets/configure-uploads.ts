@@ -7,7 +7,7 @@ import { readBackupKey } from '../../store/state/backup-key.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import type { AgentSecret } from './agent-secrets.js';
 import { ownerId, saveOwnerId } from './claim-prefix.js';
-import { readCredentials, readDestination } from './s3-access.js';
+import { readAgentCredentials, readDestination } from './s3-access.js';
 
 export const uploadSecret: AgentSecret<UploadConfig> = {
   label: 'S3 credentials',
@@ -25,7 +25,7 @@ export async function readUploadConfig(
   settings: S3Settings,
   file = state.file('cluster.yaml'),
 ): Promise<UploadConfig> {
-  const credentials = await readCredentials(settings.credentialsFile);
+  const credentials = await readAgentCredentials(settings.credentialsFile);
   const { ca } = await readDestination(settings);
   const key = await readBackupKey(state);
   const recipients = [...new Set([...(key === undefined ? [] : [key.recipient]), ...settings.recipients])];

@@ -1,11 +1,16 @@
 /** Reads the files that `snapshots.s3` names. */
+import { stat } from 'node:fs/promises';
+import { runProgram } from '@etcd-agent/platform';
+import { shellWord } from '../../base/advice/shell-word.js';
 import {
+  CredentialProcess,
   type Credentials,
+  type CredentialsFile,
   type Destination,
   isOffsiteError,
   parseCredentials,
 } from '@etcd-agent/offsite/formats';
-import type { S3Settings } from '@etcd-agent/protocol';
+import type { S3Settings, UploadConfig } from '@etcd-agent/protocol';
 import { Failure } from '../../base/failure.js';
 import { readCaFile, readSmallFile } from './named-files.js';
 
@@ -24,8 +29,48 @@ export async function readDestination(settings: S3Settings): Promise<Destination
   };
 }
 
-/** Throws Failure if the file is unreadable or invalid. The message never quotes the file's contents. */
-export async function readCredentials(path: string): Promise<Credentials> {
+/** One command opens the bucket several times, but should run the program only once. */
+const processes = new Map<string, CredentialProcess>();
+
+/** Returns the coordinator's own credentials. Throws Failure if the file is unusable. */
+export async function readCredentials(path: string): Promise<Credentials | CredentialProcess> {
+  const file = await readCredentialsFile(path);
+  if (!('command' in file)) return file;
+  await refuseUntrustedFile(path);
+  const variables = Object.entries(process.env).filter(([name]) => !name.startsWith('COORDINATOR_'));
+  const env = Object.fromEntries(variables) as Record<string, string>;
+  const key = JSON.stringify(file);
+  const source =
+    processes.get(key) ??
+    new CredentialProcess({
+      ...file,
+      run: (program, args, limits) => runProgram(program, args, { ...limits, env }),
+      nowMs: Date.now,
+      warn: (message) => process.emitWarning(`${message}; continuing with the previous ones`),
+    });
+  processes.set(key, source);
+  return source;
+}
+
+/** Returns the part of the file that the agents receive, which never includes a program. */
+export async function readAgentCredentials(path: string): Promise<UploadConfig['credentials']> {
+  const file = await readCredentialsFile(path);
+  return 'command' in file ? { ...(file.proxyAuth && { proxyAuth: file.proxyAuth }) } : file;
+}
+
+/** The path can come from an agent's spec, and the file selects a program that runs with access to the CA keys. */
+async function refuseUntrustedFile(path: string): Promise<void> {
+  const { uid, mode } = await stat(path);
+  if ([0, process.getuid?.()].includes(uid) && (mode & 0o022) === 0) return;
+  throw new Failure({
+    exit: 'usage',
+    what: `${path} sets credential_process, but another user can change the file`,
+    next: `check its contents, then: chown "$(id -u)" ${shellWord(path)} && chmod 600 ${shellWord(path)}`,
+  });
+}
+
+/** The message of a Failure never quotes the file's contents. */
+async function readCredentialsFile(path: string): Promise<CredentialsFile> {
   const text = (await readSmallFile(path, 'S3 credentials file')).toString('utf8');
   try {
     return parseCredentials(text, path);

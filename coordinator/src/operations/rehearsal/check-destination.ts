@@ -28,6 +28,7 @@ export async function checkDestination(
   const levels = await agentLevels(reached);
   requireAgents(levels, 6, 'snapshots.s3');
   if (snapshots?.continuous) requireAgents(levels, 10, 'snapshots.continuous');
+  if (config.credentials.accessKeyId === undefined) requireAgents(levels, 11, 'credential_process');
   const request = { config, ...(snapshots?.continuous && { log: true as const }) };
   const backsUpState = (await readBackupKey(state)) !== undefined;
   const [{ answered, silent }, own] = await Promise.all([

@@ -1,4 +1,5 @@
 /** Reads the AWS shared credentials format and environment files. Errors name lines and keys, never values. */
+import { commandWords } from './command-words.js';
 import * as z from 'zod';
 import { OffsiteError } from './offsite-error.js';
 import { trimmedLines } from './text-lines.js';
@@ -19,7 +20,16 @@ export const credentialsSchema = z.strictObject({
 
 export type Credentials = z.infer<typeof credentialsSchema>;
 
-const keys: Readonly<Record<keyof Credentials, string>> = {
+const programSchema = z.object({
+  command: z.string().refine((command) => commandWords(command) !== undefined),
+  proxyAuth: credentialsSchema.shape.proxyAuth,
+});
+
+/** As in the AWS CLI, keys take precedence over a program. */
+export type CredentialsFile = Credentials | z.infer<typeof programSchema>;
+
+const keys: Readonly<Record<keyof Credentials | 'command', string>> = {
+  command: 'credential_process',
   accessKeyId: 'aws_access_key_id',
   secretAccessKey: 'aws_secret_access_key',
   sessionToken: 'aws_session_token',
@@ -27,11 +37,11 @@ const keys: Readonly<Record<keyof Credentials, string>> = {
 };
 
 const expectedFormat =
-  'The file needs the lines "aws_access_key_id = ID" and "aws_secret_access_key = SECRET". ' +
+  'The file needs the lines "aws_access_key_id = ID" and "aws_secret_access_key = SECRET", or "credential_process = COMMAND". ' +
   'It can also have "aws_session_token = TOKEN" and "proxy_auth = USER:PASSWORD".';
 
 /** Uses the profile `default`, or the only profile. @throws {OffsiteError} `invalidFile` */
-export function parseCredentials(text: string, fileName: string): Credentials {
+export function parseCredentials(text: string, fileName: string): CredentialsFile {
   const invalid = (problem: string, remedy = expectedFormat) =>
     new OffsiteError('invalidFile', `the credentials file ${fileName} ${problem}`, remedy);
   if (text.includes('\0')) throw invalid('is not UTF-8 text', 'Save the file with the UTF-8 encoding.');
@@ -45,9 +55,11 @@ export function parseCredentials(text: string, fileName: string): Credentials {
   const fields = Object.entries(keys).flatMap(([field, key]) =>
     values?.get(key) ? [[field, values.get(key)]] : [],
   );
-  const result = credentialsSchema.safeParse(Object.fromEntries(fields));
+  const { command, ...given } = Object.fromEntries(fields);
+  const result =
+    command && !given.accessKeyId ? programSchema.safeParse({ ...given, command }) : credentialsSchema.safeParse(given);
   if (result.success) return result.data;
-  const key = keys[result.error.issues[0]?.path[0] as keyof Credentials];
+  const key = keys[result.error.issues[0]?.path[0] as keyof typeof keys];
   throw invalid(values?.get(key) ? `has an invalid value for ${key}` : `has no ${key}`);
 }
 
@@ -67,7 +79,7 @@ function readProfiles(text: string, invalid: (problem: string) => Error): Map<st
     if (!Object.values(keys).includes(key)) continue;
     const values = profiles.get(profile) ?? new Map<string, string>();
     if (values.has(key)) throw invalid(`repeats ${key} on line ${index + 1}`);
-    profiles.set(profile, values.set(key, unquote(value.trim())));
+    profiles.set(profile, values.set(key, key === keys.command ? value.trim() : unquote(value.trim())));
   }
   return profiles;
 }

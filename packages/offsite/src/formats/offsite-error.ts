@@ -1,5 +1,6 @@
 export const OFFSITE_ERROR_KINDS = [
   'wrongCredentials',
+  'credentialProcessFailed',
   'accessDenied',
   'missingBucket',
   'wrongRegion',

@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { inspect } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
+import { CredentialProcess } from '../formats/credential-process.js';
 import { statePrefix } from '../formats/layout.js';
 import { claimOwnership } from '../owner.js';
 import { probeBucket } from '../probe.js';
@@ -23,7 +24,7 @@ const errorXml = (code: string, more = '') => `<Error><Code>${code}</Code>${more
 
 type Handler = (request: IncomingMessage, response: ServerResponse) => unknown;
 
-async function serve(handler: Handler, options: BucketOptions = {}) {
+async function serve(handler: Handler, options: BucketOptions = {}, source?: CredentialProcess) {
   const requests: IncomingMessage[] = [];
   const server = createServer((request, response) => {
     requests.push(request);
@@ -33,7 +34,7 @@ async function serve(handler: Handler, options: BucketOptions = {}) {
   onTestFinished(() => server.close().closeAllConnections());
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const destination = { endpoint, bucket: 'bucket', prefix: '', region: 'us-east-1' };
-  return { requests, endpoint, bucket: new Bucket(destination, credentials, { attempts: 2, ...options }) };
+  return { requests, endpoint, bucket: new Bucket(destination, source ?? credentials, { attempts: 2, ...options }) };
 }
 
 test('a write signs its checksums and the session token', async () => {
@@ -123,6 +124,27 @@ test.for([
   const { bucket, requests } = await serve((_, response) => response.end(text));
   await expect(bucket.list('')).rejects.toMatchObject({ kind: 'badResponse' });
   expect(requests.length).toBeLessThanOrEqual(2);
+});
+
+test('credentials are renewed within an upload, when they age and when the server rejects them', async () => {
+  let nowMs = 0;
+  let runs = 0;
+  const run = async () => {
+    runs += 1;
+    const keys = { Version: 1, AccessKeyId: 'id', SecretAccessKey: 'secret', SessionToken: `token${runs}` };
+    return { kind: 'exited', code: 0, stdout: JSON.stringify({ ...keys, Expiration: new Date(nowMs + 900_000) }) } as const;
+  };
+  const respond: Handler = ({ url, headers }, response) => {
+    if (headers['x-amz-security-token'] === 'token2') return response.writeHead(400).end(errorXml('ExpiredToken'));
+    if (!url!.includes('uploads'))
+      return response.setHeader('etag', '"1"').end('<CompleteMultipartUploadResult></CompleteMultipartUploadResult>');
+    nowMs += 500_000;
+    return response.end('<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>');
+  };
+  const source = new CredentialProcess({ command: 'program', run, nowMs: () => nowMs });
+  const { bucket, requests } = await serve(respond, { attempts: 1 }, source);
+  await bucket.putMultipart('key', body);
+  expect(requests.map(({ headers }) => headers['x-amz-security-token'])).toEqual(['token1', 'token2', 'token3', 'token3']);
 });
 
 test('a bounded listing starts after a key, and stops after the page that has enough', async () => {

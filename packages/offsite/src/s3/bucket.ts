@@ -1,3 +1,4 @@
+import type { CredentialProcess } from '../formats/credential-process.js';
 import type { ByteSource } from '../byte-reader.js';
 import type { Credentials } from '../formats/credentials.js';
 import type { Destination } from '../formats/destination.js';
@@ -20,7 +21,7 @@ export class Bucket {
 
   constructor(
     readonly destination: Destination,
-    credentials: Credentials,
+    credentials: Credentials | CredentialProcess,
     options: BucketOptions = {},
   ) {
     this.#client = new Client(destination, credentials, { ...defaults, ...options });

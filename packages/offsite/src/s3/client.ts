@@ -1,4 +1,5 @@
 /** Signs, sends and retries S3 requests. It uses only the credentials and the proxy that it is given. */
+import type { CredentialProcess } from '../formats/credential-process.js';
 import { createHash } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
@@ -30,6 +31,9 @@ export interface S3Request {
   readonly body?: Uint8Array;
 }
 
+/** `keys` signed the request, and must be removed from any text of the response that is reported. */
+type SignedResponse = HttpResponse & { readonly keys: Credentials };
+
 const permissions = {
   write: 's3:PutObject',
   read: 's3:GetObject',
@@ -46,14 +50,14 @@ const backoffMsFirst = 250;
 const backoffMsMax = 10_000;
 
 export class Client {
-  readonly #credentials: Credentials;
+  readonly #credentials: Credentials | CredentialProcess;
   readonly #base: URL;
   readonly #agent: RouteAgent;
   readonly #signingKeys = new Map<string, ArrayBuffer>();
 
   constructor(
     private readonly destination: Destination,
-    credentials: Credentials,
+    credentials: Credentials | CredentialProcess,
     readonly options: ClientOptions,
   ) {
     const { ca, proxy } = destination;
@@ -72,11 +76,11 @@ export class Client {
   async call<T>(request: S3Request, parse: (text: string, headers: IncomingHttpHeaders) => T | undefined) {
     for (let attempt = 1; ; attempt += 1) {
       try {
-        const { status, headers, body } = await this.send(request);
+        const { status, headers, body, keys } = await this.send(request);
         const bytes = await readUpTo(body, responseBytesMax);
         const text = bytes.length > responseBytesMax ? undefined : bytes.toString();
         // Completing a multipart upload can fail after the server has sent the status 200.
-        if (text && isDocument(text, 'Error')) throw this.#errorOf(request, { status, headers, text });
+        if (text && isDocument(text, 'Error')) throw this.#errorOf(request, { status, headers, text }, keys);
         const result = text === undefined ? undefined : parse(text, headers);
         if (result !== undefined) return result;
         throw new OffsiteError('badResponse', 'the response is not a valid S3 response', notS3);
@@ -86,15 +90,27 @@ export class Client {
     }
   }
 
-  /** Sends a request once, and returns a successful response. */
-  async send(request: S3Request): Promise<HttpResponse> {
+  /** Returns a successful response. The request is repeated only if the server rejects credentials that can be renewed. */
+  async send(request: S3Request): Promise<SignedResponse> {
+    const source = this.#credentials;
+    if ('accessKeyId' in source) return this.#sendWith(source, request);
+    try {
+      return await this.#sendWith(await source.current(), request);
+    } catch (error) {
+      if (!isOffsiteError(error) || error.kind !== 'wrongCredentials') throw error;
+      source.invalidate();
+      return this.#sendWith(await source.current(), request);
+    }
+  }
+
+  async #sendWith(keys: Credentials, request: S3Request): Promise<SignedResponse> {
     const { method, key = '', query = {}, body = new Uint8Array(0) } = request;
     const url = new URL(this.#base);
     url.pathname += key.split('/').map(encodeSegment).join('/');
     url.search = Object.entries(query)
       .map(([name, value]) => `${name}=${encode(value)}`)
       .join('&');
-    const { accessKeyId, secretAccessKey, sessionToken } = this.#credentials;
+    const { accessKeyId, secretAccessKey, sessionToken } = keys;
     const signed = await new AwsV4Signer({
       method,
       url: url.href,
@@ -113,9 +129,9 @@ export class Client {
     }).sign();
     const headers = Object.fromEntries(signed.headers);
     const response = await exchange(this.#agent, { method, url, headers, body }, this.options);
-    if (response.status >= 200 && response.status < 300) return response;
+    if (response.status >= 200 && response.status < 300) return { ...response, keys };
     const text = await readUpTo(response.body, errorBytesMax).then(String, () => '');
-    throw this.#errorOf(request, { ...response, text });
+    throw this.#errorOf(request, { ...response, text }, keys);
   }
 
   /** Waits before the next attempt, or throws the error with the request's subject added. */
@@ -134,12 +150,12 @@ export class Client {
     throw new OffsiteError(error.kind, message, error.likelyCause, error.retryable);
   }
 
-  #errorOf(request: S3Request, response: Parameters<typeof responseError>[0]): OffsiteError {
+  #errorOf(request: S3Request, response: Parameters<typeof responseError>[0], credentials: Credentials): OffsiteError {
     return responseError(response, {
       permission: permissions[request.action],
       isMultipartWrite: request.method === 'POST' || request.query?.partNumber !== undefined,
       region: this.destination.region,
-      credentials: this.#credentials,
+      credentials,
       nowMs: Date.now(),
     });
   }

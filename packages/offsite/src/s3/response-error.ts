@@ -56,12 +56,12 @@ export function responseError({ status, headers, text }: ErrorResponse, facts: R
   if (/^(ExpiredToken|InvalidToken|TokenRefreshRequired)/.test(code))
     return error(
       'wrongCredentials',
-      'The session token is invalid or has expired. Update the credentials file.',
+      'The session token is invalid or has expired. Update the credentials file or program.',
     );
   if (/^(InvalidAccessKeyId|SignatureDoesNotMatch|InvalidSecurity)/.test(code) || status === 401)
     return error(
       'wrongCredentials',
-      'The access key ID or the secret key is wrong. Check the credentials file.',
+      'The access key ID or the secret key is wrong. Check the credentials file or program.',
     );
   if (code === 'NoSuchBucket')
     return error('missingBucket', 'The bucket does not exist. Check its name, or create it.');

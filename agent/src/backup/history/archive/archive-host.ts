@@ -1,11 +1,11 @@
 /** The archive worker's external dependencies. worker.ts supplies the real ones, and the simulation its own. */
+import type { WorkerConfig } from '../../uploads/credentials.js';
 import type { Clock, Files } from '@etcd-agent/platform';
-import type { UploadConfig } from '@etcd-agent/protocol';
 
 export interface ArchiveHost {
   readonly clock: Clock;
   readonly files: Files;
-  readonly openBucket: (config: UploadConfig, cluster: string) => Promise<LogBucket>;
+  readonly openBucket: (config: WorkerConfig, cluster: string) => Promise<LogBucket>;
 }
 
 /** One cluster's log in a bucket. */

@@ -1,13 +1,13 @@
 /** The S3 implementation of `LogBucket`. The worker loads it only if it uploads. */
+import type { WorkerConfig } from '../../uploads/credentials.js';
 import { buffer } from 'node:stream/consumers';
 import { claimOwnership, encrypt, foreignOwnerProblem, logPrefix } from '@etcd-agent/offsite';
-import type { UploadConfig } from '@etcd-agent/protocol';
 import { openBucket } from '../../uploads/open-bucket.js';
 import type { LogBucket } from './archive-host.js';
 
 const limits = { connectMs: 5_000, idleMs: 10_000, attempts: 1 } as const;
 
-export function openLogBucket(config: UploadConfig, cluster: string): LogBucket {
+export function openLogBucket(config: WorkerConfig, cluster: string): LogBucket {
   const bucket = openBucket(config, limits);
   return {
     async claim() {

@@ -1,6 +1,7 @@
 /** The messages between the agent and its archive worker. The worker does nothing between two rounds, except upload. */
+import type { WorkerConfig } from '../../uploads/credentials.js';
 import type { IndexRange, RevisionSample } from '@etcd-agent/etcd';
-import type { ArchiveStatus, UploadConfig } from '@etcd-agent/protocol';
+import type { ArchiveStatus } from '@etcd-agent/protocol';
 import type { Base } from './layout.js';
 import type { SpaceNeeds } from './plan/space.js';
 
@@ -25,7 +26,7 @@ export interface Round {
 }
 
 export interface UploadRound {
-  readonly config: UploadConfig;
+  readonly config: WorkerConfig;
   readonly cluster: string;
   readonly destination: string;
   readonly delayMs: number;

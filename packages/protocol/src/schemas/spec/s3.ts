@@ -27,9 +27,10 @@ const secret = z.string().min(1).max(8_192);
 /** Everything that an agent needs for an upload. It contains secrets, so it must never be logged or returned. */
 export const uploadConfigSchema = z.strictObject({
   settings: s3SettingsSchema,
+  /** From agent level 11, the keys are omitted if each host runs its own credential program. */
   credentials: z.strictObject({
-    accessKeyId: secret,
-    secretAccessKey: secret,
+    accessKeyId: secret.optional(),
+    secretAccessKey: secret.optional(),
     sessionToken: secret.optional(),
     proxyAuth: secret.optional(),
   }),
