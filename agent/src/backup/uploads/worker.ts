@@ -122,12 +122,15 @@ async function pruneBucket(
   return names;
 }
 
-async function pruneLog(bucket: Bucket, prefix: string, last: number): Promise<void> {
+/** Deletes page by page, so an interrupted run leaves less for the next one. */
+export async function pruneLog(bucket: Pick<Bucket, 'pages' | 'delete'>, prefix: string, last: number): Promise<void> {
   const lastOf = (key: string) => parseSegmentName(key.slice(prefix.length), '.age')?.last ?? Number.NaN;
-  const objects = await bucket.list(prefix, { isEnough: ({ key }) => lastOf(key) > last });
+  for await (const objects of bucket.pages(prefix)) {
   const obsolete = objects.filter(({ key }) => lastOf(key) <= last);
   for (let at = 0; at < obsolete.length; at += concurrentRequests)
     await Promise.all(obsolete.slice(at, at + concurrentRequests).map(({ key }) => bucket.delete(key)));
+ if (objects.some(({ key }) => lastOf(key) > last)) return;
+}
 }
 
 async function positionOf(

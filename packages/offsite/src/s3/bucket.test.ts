@@ -147,6 +147,19 @@ test('credentials are renewed within an upload, when they age and when the serve
   expect(requests.map(({ headers }) => headers['x-amz-security-token'])).toEqual(['token1', 'token2', 'token3', 'token3']);
 });
 
+test('a listing continues with a marker if the server sends no continuation token', async () => {
+  const keys = Array.from({ length: 2_500 }, (_, at) => `log/${10_000 + at}`);
+  const { bucket } = await serve(({ url }, response) => {
+    const marker = new URLSearchParams(url!.split('?')[1]).get('marker') ?? '';
+    const rest = keys.filter((key) => key > marker);
+    const contents = rest
+      .slice(0, 1_000)
+      .map((key) => `<Contents><Key>${key}</Key><Size>1</Size><LastModified>2026-01-01</LastModified></Contents>`);
+    response.end(`<ListBucketResult><IsTruncated>${rest.length > 1_000}</IsTruncated>${contents.join('')}</ListBucketResult>`);
+  });
+  expect((await bucket.list('log/')).map(({ key }) => key)).toEqual(keys);
+});
+
 test('a bounded listing starts after a key, and stops after the page that has enough', async () => {
   const { bucket, requests } = await serve((_, response) => {
     const page: number = requests.length;

@@ -5,7 +5,7 @@ import type { Destination } from '../formats/destination.js';
 import { isOffsiteError, OffsiteError } from '../formats/offsite-error.js';
 import { Client, type ClientOptions } from './client.js';
 import { readUpTo } from './exchange.js';
-import { type ListBounds, listObjects, listUnfinishedUploads, type StoredObject } from './listing.js';
+import { type ListBounds, listObjects, listUnfinishedUploads, objectPages, type StoredObject } from './listing.js';
 import { abortUpload, putObject, uploadObject } from './upload.js';
 
 export type BucketOptions = Partial<ClientOptions>;
@@ -89,6 +89,11 @@ export class Bucket {
   /** Returns every object whose key starts with `prefix`. */
   list(prefix: string, bounds?: ListBounds): Promise<StoredObject[]> {
     return listObjects(this.#client, prefix, bounds);
+  }
+
+  /** Like `list`, for any number of objects. */
+  pages(prefix: string): AsyncGenerator<StoredObject[]> {
+    return objectPages(this.#client, prefix);
   }
 
   /** Succeeds if the object does not exist. */

@@ -1,4 +1,6 @@
 /** Paginated listings. A listing is either complete or an error, because retention decides what to delete from it. */
+import type { IncomingHttpHeaders } from 'node:http';
+import { OffsiteError } from '../formats/offsite-error.js';
 import type { Client, S3Request } from './client.js';
 import { elements, isBalanced, isDocument, textOf } from './xml.js';
 
@@ -16,18 +18,20 @@ export interface UnfinishedUpload {
   readonly ageMs: number | undefined;
 }
 
-/** These limits stop a server that never finishes. Hourly snapshots reach them after more than 25 years. */
-const pagesMax = 2_000;
+/** Stops a server that never finishes. At one segment every five seconds, a log reaches it after 15 years. */
+const pagesMax = 100_000;
+/** Bounds the memory of a listing that is returned in one piece. */
 const entriesMax = 500_000;
+
+type Query = Readonly<Record<string, string>>;
 
 interface Listing<T> {
   readonly request: S3Request;
   readonly root: string;
   readonly entry: string;
-  /** Maps the query parameters of the next page to the elements that hold their values. */
-  readonly markers: Readonly<Record<string, string>>;
   readonly parse: (xml: string, serverNowMs: number) => T | undefined;
-  readonly isEnough?: ((entry: T) => boolean) | undefined;
+  /** Returns the query that continues a truncated page. */
+  readonly next: (xml: string, last: T | undefined) => Query | undefined;
 }
 
 /** Narrows a listing to save requests. The result may still include objects outside these bounds. */
@@ -42,17 +46,21 @@ export function listObjects(
   prefix: string,
   { startAfter, isEnough }: ListBounds = {},
 ): Promise<StoredObject[]> {
-  return listAll(client, {
-    request: {
-      action: 'list',
-      subject: prefix,
-      method: 'GET',
-      query: { 'list-type': '2', prefix, ...(startAfter && { 'start-after': startAfter }) },
-    },
-    isEnough,
+  return collect(objectPages(client, prefix, startAfter), prefix, isEnough);
+}
+
+export function objectPages(client: Client, prefix: string, startAfter?: string): AsyncGenerator<StoredObject[]> {
+  const query = { 'list-type': '2', prefix, ...(startAfter && { 'start-after': startAfter }) };
+  return pagesOf<StoredObject>(client, {
+    request: { action: 'list', subject: prefix, method: 'GET', query },
     root: 'ListBucketResult',
     entry: 'Contents',
-    markers: { 'continuation-token': 'NextContinuationToken' },
+    next(xml, last) {
+      const token = textOf(xml, 'NextContinuationToken');
+      if (token) return { ...query, 'continuation-token': token };
+      // Some servers implement only the first version of this request, and have ignored `start-after` too.
+      return last && { prefix, marker: startAfter && startAfter > last.key ? startAfter : last.key };
+    },
     parse(xml) {
       const key = textOf(xml, 'Key');
       const sizeBytes = Number(textOf(xml, 'Size'));
@@ -63,48 +71,61 @@ export function listObjects(
 }
 
 export function listUnfinishedUploads(client: Client, prefix: string): Promise<UnfinishedUpload[]> {
-  const action = 'list the unfinished uploads in';
-  return listAll(client, {
-    request: { action, subject: prefix, method: 'GET', query: { uploads: '', prefix } },
+  const query = { uploads: '', prefix };
+  const pages = pagesOf<UnfinishedUpload>(client, {
+    request: { action: 'list the unfinished uploads in', subject: prefix, method: 'GET', query },
     root: 'ListMultipartUploadsResult',
     entry: 'Upload',
-    markers: { 'key-marker': 'NextKeyMarker', 'upload-id-marker': 'NextUploadIdMarker' },
+    next(xml) {
+      const key = textOf(xml, 'NextKeyMarker');
+      const uploadId = textOf(xml, 'NextUploadIdMarker');
+      return { ...query, ...(key && { 'key-marker': key }), ...(uploadId && { 'upload-id-marker': uploadId }) };
+    },
     parse(xml, serverNowMs) {
-      const [key, uploadId] = [textOf(xml, 'Key'), textOf(xml, 'UploadId')];
+      const key = textOf(xml, 'Key');
+      const uploadId = textOf(xml, 'UploadId');
       const startedMs = Date.parse(textOf(xml, 'Initiated') ?? '');
       const ageMs = startedMs > 0 ? Math.max(0, serverNowMs - startedMs) : undefined;
       return key && uploadId ? { key, uploadId, ageMs } : undefined;
     },
   });
+  return collect(pages, prefix);
 }
 
-async function listAll<T extends { key: string }>(client: Client, listing: Listing<T>): Promise<T[]> {
-  const { request } = listing;
+async function collect<T>(pages: AsyncIterable<T[]>, prefix: string, isEnough?: (entry: T) => boolean): Promise<T[]> {
   const found: T[] = [];
-  const visited = new Set<string>();
-  let marker: Record<string, string> | null = {};
-  while (marker !== null) {
-    visited.add(JSON.stringify(marker));
-    marker = await client.call({ ...request, query: { ...request.query, ...marker } }, (xml, headers) => {
-      if (!isDocument(xml, listing.root) || !isWellFormed(xml, listing.entry)) return undefined;
-      const serverNowMs = Date.parse(headers.date ?? '') || Date.now();
-      let isEnough = false;
-      for (const element of elements(xml, listing.entry)) {
-        const entry = listing.parse(element, serverNowMs);
-        if (entry === undefined || found.length >= entriesMax) return undefined;
-        if (entry.key.startsWith(request.subject)) found.push(entry);
-        isEnough ||= listing.isEnough?.(entry) === true;
-      }
-      if (isEnough || textOf(xml, 'IsTruncated') !== 'true') return null;
-      const next: Record<string, string> = {};
-      for (const [parameter, element] of Object.entries(listing.markers)) {
-        const value = textOf(xml, element);
-        if (value) next[parameter] = value;
-      }
-      return visited.has(JSON.stringify(next)) || visited.size >= pagesMax ? undefined : next;
-    });
+  for await (const page of pages) {
+    for (const entry of page) found.push(entry);
+    if (page.some((entry) => isEnough?.(entry))) break;
+    if (found.length > entriesMax)
+      throw new OffsiteError(
+        'badResponse',
+        `${prefix} has more than ${entriesMax} objects to read`,
+        'Start from a newer snapshot, or delete objects that are no longer needed.',
+      );
   }
   return found;
+}
+
+async function* pagesOf<T extends { key: string }>(client: Client, listing: Listing<T>): AsyncGenerator<T[]> {
+  const { request } = listing;
+  const visited = new Set<string>();
+  const parsePage = (xml: string, { date = '' }: IncomingHttpHeaders): { entries: T[]; next?: Query } | undefined => {
+    if (!isDocument(xml, listing.root) || !isWellFormed(xml, listing.entry)) return undefined;
+    const serverNowMs = Date.parse(date) || Date.now();
+    const entries = elements(xml, listing.entry).map((element) => listing.parse(element, serverNowMs));
+    if (!entries.every((entry) => entry !== undefined)) return undefined;
+    if (textOf(xml, 'IsTruncated') !== 'true') return { entries };
+    const next = listing.next(xml, entries.at(-1));
+    const isStuck = next === undefined || visited.has(JSON.stringify(next)) || visited.size >= pagesMax;
+    return isStuck ? undefined : { entries, next };
+  };
+  for (let { query } = request; query !== undefined; ) {
+    visited.add(JSON.stringify(query));
+    const page = await client.call({ ...request, query }, parsePage);
+    yield page.entries.filter(({ key }) => key.startsWith(request.subject));
+    query = page.next;
+  }
 }
 
 /** Rejects the damage that would make a page look shorter than it is, or like the last one. */

@@ -2,7 +2,7 @@
 import { stat } from 'node:fs/promises';
 import { isOffsiteError } from '@etcd-agent/offsite/formats';
 import { sha256OfFile } from '@etcd-agent/platform';
-import { historyLimits, sizeText } from '@etcd-agent/protocol';
+import { historyLimits, sizeText, snapshotBytesMax } from '@etcd-agent/protocol';
 import { runAgain } from '../../../base/advice/retry.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
@@ -92,15 +92,18 @@ export async function openSearch(
   // The agents' credentials may read snapshots but not the log, in which case the coordinator's own are tried.
   const fallbackFile = request.credentialsFile ? undefined : policy?.s3?.stateCredentialsFile;
   let fallback: Promise<BucketSnapshots> | undefined;
+  // The segments share a client, and with it its connections.
+  let reader: { access: BucketSnapshots; signal: AbortSignal | undefined; log: BucketLog } | undefined;
   const read: ReadSegment = async ({ base, chain }, segment, signal) => {
     const intact = Math.max(base.from.revision, chain[chain.indexOf(segment) - 1]?.revision ?? 0);
     const advice = { next: withUntil(intact, 'stops before that segment') };
-    const readWith = ({ open }: BucketSnapshots) =>
-      new BucketLog(open({ ...limits, ...(signal && { signal }) }), name).read(
-        segment,
-        keys.identities,
-        advice,
-      );
+    const readWith = (access: BucketSnapshots) => {
+      if (reader?.access !== access || reader.signal !== signal) {
+        const bucket = access.open({ ...limits, ...(signal && { signal }) });
+        reader = { access, signal, log: new BucketLog(bucket, name) };
+      }
+      return reader.log.read(segment, keys.identities, advice);
+    };
     if (fallback !== undefined) return readWith(await fallback);
     return readWith(listed).catch(async (error: Error) => {
       if (!fallbackFile || !isOffsiteError(error.cause) || error.cause.kind !== 'accessDenied') throw error;
@@ -114,7 +117,16 @@ export async function openSearch(
 /** The format is that of the agent's `readUploadedSegments`. Encryption adds more bytes than the lengths do. */
 export function joinedSegments(source: Source, read: ReadSegment): LocatedSnapshot {
   const { chain } = source;
-  const bytes = chain.reduce((sum, { sizeBytes }) => sum + sizeBytes, 4);
+  let bytes = 4;
+  for (const [at, { sizeBytes }] of chain.entries()) {
+    bytes += sizeBytes;
+    if (bytes > snapshotBytesMax)
+      throw new Failure({
+        exit: 'refused',
+        what: `the log after s3:${source.base.name} exceeds the limit of ${sizeText(snapshotBytesMax)} for one replay`,
+        next: `start from a newer snapshot, or: ${withUntil((chain[at - 1] ?? source.base.from).revision, 'is within the limit')}`,
+      });
+  }
   return {
     ...{ name: 'the archived log', bytes, sha256: undefined },
     title: `Download and decrypt ${sizeText(bytes)} of log`,
