@@ -2,6 +2,7 @@
  * Starts the agent's two main components. The reconciler manages the local etcd. The listener serves requests from
  * coordinators and other agents.
  */
+import { DiskBudget } from './backup/space/disk-budget.js';
 import { agentMethods, closeCodes, type MemberSpec, serveRpc } from '@etcd-agent/protocol';
 import { Adoption } from './adopt/adoption.js';
 import { KeyHistory } from './backup/history/key-history.js';
@@ -103,7 +104,8 @@ export async function startAgent(
   uploader.start();
   const keyHistory = new KeyHistory(host, reconciler.healer, snapshots);
   keyHistory.start();
-  const schedule = new SnapshotSchedule(host, reconciler.healer, snapshots, uploader, history, keyHistory);
+  const budget = new DiskBudget(host, reconciler.healer, snapshots, keyHistory.archiver);
+  const schedule = new SnapshotSchedule(host, reconciler.healer, snapshots, uploader, history, keyHistory, budget);
   schedule.start();
   const certificates = new CertificateWatch(host, reconciler.healer.events);
   certificates.start();
@@ -168,6 +170,7 @@ export async function startAgent(
       installer,
       snapshots,
       keyHistory,
+      budget,
       schedule,
       notifier,
       uploader,

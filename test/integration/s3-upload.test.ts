@@ -141,7 +141,7 @@ describe.runIf(needs('s3'))('snapshot uploads', () => {
     expect(refused.stdout + refused.stderr).toContain('Set s3CredentialProcess');
 
     const configure = async (text: string) => {
-      await node.stopAgent();
+      await node.terminateAgent('SIGTERM');
       writeFileSync(node.configFile, text);
       await node.startAgent();
     };

@@ -1,4 +1,5 @@
 /** The context passed to every RPC handler. */
+import type { DiskBudget } from '../backup/space/disk-budget.js';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { Adoption } from '../adopt/adoption.js';
 import type { KeyHistory } from '../backup/history/key-history.js';
@@ -33,6 +34,7 @@ export interface CallContext {
   readonly installer: Installer;
   readonly snapshots: Snapshots;
   readonly keyHistory: KeyHistory;
+  readonly budget: DiskBudget;
   readonly schedule: SnapshotSchedule;
   readonly uploader: Uploader;
   readonly notifier: Notifier;

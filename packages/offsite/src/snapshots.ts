@@ -66,8 +66,11 @@ export async function listSnapshots(bucket: Bucket, cluster: string): Promise<Re
       complete: data !== undefined && objects.has(keys.description),
     });
   }
+  // S3 tolerates 15 minutes of skew, so a date that is further beyond the upload came from a wrong clock.
+  const timeOf = ({ takenAt, modifiedAt }: RemoteSnapshot): number =>
+    Date.parse(Date.parse(takenAt) - Date.parse(modifiedAt) > 15 * 60_000 ? modifiedAt : takenAt);
   return [...snapshots.values()].sort(
-    (a, b) => Date.parse(b.takenAt) - Date.parse(a.takenAt) || b.revision - a.revision,
+    (a, b) => timeOf(b) - timeOf(a) || b.revision - a.revision,
   );
 }
 

@@ -202,6 +202,7 @@ export {
   uploadStatusSchema,
 } from './schemas/spec/s3.js';
 export {
+  isFromFuture,
   type SnapshotContent,
   type SnapshotPolicy,
   type SnapshotScheduleView,
@@ -240,3 +241,5 @@ export {
 export { fileContextPattern } from './text/file-context.js';
 export { sizeText, timeText } from './text/quantities.js';
 export { timers } from './timers.js';
+export { archiveFloorBytes, etcdReserveBytes, snapshotReserveBytes } from './disk-needs.js';
+export type { DiskBudgetView } from './methods/disk-methods.js';

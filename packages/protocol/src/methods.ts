@@ -2,6 +2,7 @@
  * The agent's RPC methods, with their parameters, results and allowed roles. There is no method for running arbitrary
  * commands, and none may be added.
  */
+import { diskMethods } from './methods/disk-methods.js';
 import * as z from 'zod';
 import { nameSchema } from './enrolment/identity.js';
 import { adoptionMethods } from './methods/adoption-methods.js';
@@ -32,6 +33,7 @@ export const agentMethods = {
   ...operationMethods,
   ...preflightMethods,
   ...snapshotMethods,
+  ...diskMethods,
 };
 
 /** The only methods available before an agent is enrolled. Each can be called once per connection. */

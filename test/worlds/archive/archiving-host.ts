@@ -94,6 +94,7 @@ export class ArchivingHost {
       hosts.find(({ name }) => name === peer.name)!.running?.archiver.status() ?? null;
     const host = {
       clock: clock.forProcess(process),
+      config: {},
       files,
       paths,
       log: log.forAgent(this.name, process),
@@ -104,7 +105,7 @@ export class ArchivingHost {
     const healer = { lastAssessment: () => this.#assessment(), events: { record } } as unknown as Healer;
     const store = new agent.SnapshotStore(files, paths.snapshotDir);
     const timeline = new agent.Timeline(host, healer.lastAssessment);
-    const archiver = new agent.Archiver(host, healer, { store: async () => store }, timeline, () =>
+    const archiver = new agent.Archiver(host, healer, { store: async () => store, task: { current: undefined } }, timeline, () =>
       this.#startWorker(running),
     );
     const running: RunningAgent = { process, files, store, timeline, archiver };

@@ -11,8 +11,6 @@ const writebackMs = 30_000;
 
 export class CachedDisk extends SimDisk {
   freeBytes = 1e12;
-  /** When a process last found no free space. */
-  reportedFullMs = Number.NEGATIVE_INFINITY;
   /** These run once, while the next atomic write is in progress. */
   readonly duringNextWrite: (() => void)[] = [];
   readonly #changedMs = new Map<string, number>();
@@ -45,10 +43,6 @@ export class CachedDisk extends SimDisk {
     return {
       ...files,
       stat: async (path) => ({ ...(await files.stat(path)), changedMs: this.#changedMs.get(path) ?? 0 }),
-      freeBytes: (path) => {
-        if (this.full) this.reportedFullMs = clock.nowMs;
-        return files.freeBytes(path);
-      },
       readRange: async (path, offset, bytes) => {
         if (slowShare > 0 && chance.happens(slowShare))
           await clock.forProcess(process).sleep(chance.int(1, 1_500));

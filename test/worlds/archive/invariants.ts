@@ -149,7 +149,7 @@ export class Invariants {
   }
 }
 
-/** A range never shrinks while its snapshot exists, unless the disk is full. */
+/** A range never shrinks while its snapshot exists. */
 function checkRetention({ name: node, disk, promised }: ArchivingHost, ranges: readonly Advertised[]): void {
   for (const [name, index] of promised) {
     const range = ranges.find((each) => each.name === name);

@@ -60,12 +60,6 @@ async function run(world: World): Promise<void> {
     history.step();
     for (const host of hosts) host.saveDatabase();
     await clock.runUntil(nowMs);
-    for (const { disk, member, promised } of hosts) {
-      if (clock.nowMs - disk.reportedFullMs > checkMs) continue;
-      // The archive deletes itself to leave the space to etcd.
-      member.mayHaveGap = true;
-      promised.clear();
-    }
     if (nowMs % checkMs !== 0) continue;
     await invariants.check();
     try {

@@ -195,7 +195,7 @@ async function reportDatabase(
  * Finds quarantined etcd data, which is stored next to the data directory (or inside it, if the directory is a mount
  * point).
  */
-async function findQuarantines(
+export async function findQuarantines(
   { files }: AgentHost,
   { etcd: { dataDir } }: MemberSpec,
 ): Promise<DiskReport['quarantines']> {

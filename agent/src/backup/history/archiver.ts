@@ -4,7 +4,7 @@
  */
 import { workerConfig } from '../uploads/credentials.js';
 import { parseEtcdVersion, type RevisionSample, replayObjection } from '@etcd-agent/etcd';
-import { type ArchiveStatus, historyOf, type MemberSpec, type UploadConfig } from '@etcd-agent/protocol';
+import { type ArchiveStatus, archiveFloorBytes, historyOf, type MemberSpec, type UploadConfig } from '@etcd-agent/protocol';
 import type { Healer } from '../../heal/healer.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { Loop } from '../../host/loop.js';
@@ -59,7 +59,7 @@ export class Archiver {
   constructor(
     private readonly host: AgentHost,
     private readonly healer: Pick<Healer, 'lastAssessment' | 'events'>,
-    private readonly snapshots: Pick<Snapshots, 'store'>,
+    private readonly snapshots: Pick<Snapshots, 'store'> & { readonly task: { readonly current: string | undefined } },
     private readonly timeline: Timeline,
     private readonly startWorker: () => ArchiveWorker = () => new ResidentWorker('archive'),
   ) {}
@@ -79,6 +79,19 @@ export class Archiver {
   async flush(): Promise<void> {
     await this.timeline.poll(true);
     await this.run(true);
+  }
+
+  /** Lets `change` delete segments. The next worker lists them again. */
+  whileStopped(change: () => Promise<void>): Promise<void> {
+    return this.rounds.run(async () => {
+      this.stopWorker();
+      await change();
+      this.loop.wake();
+    });
+  }
+
+  storedBytes(): number {
+    return this.session?.result?.storedBytes ?? 0;
   }
 
   /** Whether no snapshot on this host leads to the end of its archive. */
@@ -191,7 +204,7 @@ export class Archiver {
       isSampling: this.timeline.isCurrent,
       flush: flush || !this.timeline.isCurrent,
       bases: this.bases.list,
-      space: { dbSizeBytes: status.dbSizeBytes, minFreeBytes: spec.snapshots!.minFreeBytes },
+      floorBytes: archiveFloorBytes(status.dbSizeBytes, spec.snapshots!.minFreeBytes, this.snapshots.task.current !== undefined),
       upload: config && (await this.uploadRound(spec, history, config)),
     };
     if (this.loop.isClosed) return;

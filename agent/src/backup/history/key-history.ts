@@ -3,6 +3,7 @@ import { effectiveQuota, replayObjection } from '@etcd-agent/etcd';
 import { describeResult, type Priority } from '@etcd-agent/platform';
 import {
   type AgentMethods,
+  etcdReserveBytes,
   Fault,
   historyLimits,
   historyOf,
@@ -22,7 +23,6 @@ import { findRestoreProgram } from '../../member/binary/restore-program.js';
 import type { LogArchive } from '../snapshots/schedule.js';
 import type { SnapshotStore } from '../snapshots/snapshot-store.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
-import { etcdReserveBytes } from './archive/plan/space.js';
 import { Archiver } from './archiver.js';
 import { addBase, listBases, pruneBases } from './bases.js';
 import type { ReplayOptions } from './replay/replay.js';
@@ -205,7 +205,7 @@ export class KeyHistory implements LogArchive {
       const [program, { etcd }] = await Promise.all([findRestoreProgram(this.host), this.spec()]);
       const objection = replayObjection(program.etcd.version);
       if (objection !== undefined) throw new Fault('refused', objection);
-      const reserveBytes = etcdReserveBytes({ dbSizeBytes: this.timeline.position?.status.dbSizeBytes ?? 0 });
+      const reserveBytes = etcdReserveBytes(this.timeline.position?.status.dbSizeBytes ?? 0);
       const { heartbeatInterval, electionTimeout } = etcd;
       const launcher = await launcherOf(this.host, priority);
       return act(

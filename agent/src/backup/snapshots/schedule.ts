@@ -5,10 +5,11 @@
  * Snapshots from before a restore, undo or recovery do not count, so a new one follows each of those at once.
  */
 
+import { expiredSnapshots, fromOtherData, inCreationOrder } from './plan/snapshot-order.js';
 import { EtcdError, ownKeyPrefix } from '@etcd-agent/etcd';
 import type { Priority } from '@etcd-agent/platform';
 import type { MemberSpec, SnapshotPolicy, SnapshotScheduleView, StoredSnapshot } from '@etcd-agent/protocol';
-import { Fault, snapshotsToPrune } from '@etcd-agent/protocol';
+import { Fault, isFromFuture } from '@etcd-agent/protocol';
 import type { Assessment } from '../../heal/assessment.js';
 import type { Healer } from '../../heal/healer.js';
 import { isAnyDefragmenting } from '../../heal/plan/maintenance/maintenance-scope.js';
@@ -22,6 +23,7 @@ import {
   planRequestedSnapshot,
   planSnapshot,
   type SnapshotDecision,
+  spaceShortage,
   supersededSnapshots,
 } from './plan/plan-snapshot.js';
 import type { SnapshotHistory } from './snapshot-history.js';
@@ -44,6 +46,13 @@ export interface LogArchive {
   addBase(spec: MemberSpec, snapshot: StoredSnapshot, appliedIndex: number): Promise<number | undefined>;
   /** Prunes the archive and tests a replay. */
   afterSnapshot(spec: MemberSpec): Promise<void>;
+}
+
+/** The schedule's view of the disk budget. */
+export interface SpaceBudget {
+  readonly reclaimableBytes: number;
+  /** Deletes what has expired or no longer fits. `stored` is in creation order. Never rejects. */
+  enforce(stored: readonly StoredSnapshot[], moment: 'idle' | 'beforeSnapshot' | 'afterSnapshot'): Promise<void>;
 }
 
 export class SnapshotSchedule {
@@ -69,6 +78,7 @@ export class SnapshotSchedule {
     private readonly uploader: Pick<Uploader, 'enqueue' | 'progress'>,
     private readonly history: SnapshotHistory,
     private readonly archive: LogArchive,
+    private readonly budget: SpaceBudget,
   ) {
     this.startedMs = host.clock.monotonicMs();
   }
@@ -92,7 +102,14 @@ export class SnapshotSchedule {
   /** Returns the age of this agent's newest verified snapshot since the last restore, or null if it has none. */
   ageMs(): number | null {
     if (this.newestVerified === undefined || this.history.isDiscarded(this.newestVerified.at)) return null;
+    if (this.isMisdated()) return null;
     return Math.max(0, this.host.clock.now().getTime() - Date.parse(this.newestVerified.at));
+  }
+
+  /** Returns the snapshots on this host, in creation order. */
+  async stored(): Promise<StoredSnapshot[]> {
+    const all = await (await this.snapshots.store()).list();
+    return inCreationOrder(all, (at) => this.history.isDiscarded(at), this.host.clock.now().getTime());
   }
 
   async view(): Promise<SnapshotScheduleView | null> {
@@ -110,7 +127,7 @@ export class SnapshotSchedule {
           throw new Fault('refused', 'this agent has no snapshot schedule');
         const { kind, why } = await this.decide(policy, seen, planRequestedSnapshot);
         if (kind === 'wait') throw new Fault('refused', why, 'coordinator status');
-        await this.take(seen.spec, policy, why, 'normal');
+        await this.take(seen, policy, why, 'normal');
         if (this.last?.ok === false) throw new Fault('failed', this.last.text, 'coordinator snapshot list');
       }),
     );
@@ -122,7 +139,7 @@ export class SnapshotSchedule {
     const spec = await this.rounds.run(async () => {
       const current = await this.healer.spec();
       if (current !== undefined) await this.syncHistory(current);
-      await this.refreshNewest();
+      await this.budget.enforce(await this.refreshNewest(), 'idle');
       return current;
     });
     if (spec?.snapshots === undefined) return;
@@ -159,7 +176,7 @@ export class SnapshotSchedule {
           const again = await this.healer.assess();
           if (again === undefined) return;
           const decided = await this.decide(policy, again);
-          if (decided.kind === 'take') await this.take(again.spec, policy, decided.why, 'low');
+          if (decided.kind === 'take') await this.take(again, policy, decided.why, 'low');
         }),
       );
       if (locked.kind === 'busy') this.activity = `${locked.owner} is taking a snapshot`;
@@ -208,6 +225,8 @@ export class SnapshotSchedule {
       },
       peers,
       freeBytes: await this.snapshots.freeBytes(),
+      reclaimableBytes: this.budget.reclaimableBytes,
+      isMisdated: this.isMisdated(),
       supersededBytes: this.supersededBytes,
       dbSizeBytes: own.kind === 'answers' ? own.dbSizeBytes : 0,
       watchedMs: this.host.clock.monotonicMs() - this.startedMs,
@@ -220,7 +239,7 @@ export class SnapshotSchedule {
   }
 
   private async take(
-    spec: MemberSpec,
+    { spec, observed: { own } }: Assessment,
     policy: SnapshotPolicy,
     why: string,
     priority: Priority,
@@ -231,13 +250,17 @@ export class SnapshotSchedule {
     await this.healer.events.record('decided', rule, `take a snapshot: ${why}`);
     try {
       await this.syncHistory(spec);
+      await this.budget.enforce(await this.stored(), 'beforeSnapshot');
+      const shortage = spaceShortage({ policy, dbSizeBytes: own.kind === 'answers' ? own.dbSizeBytes : 0, supersededBytes: this.supersededBytes, freeBytes: await this.snapshots.freeBytes() });
+      if (shortage !== undefined) throw new Error(shortage);
       const appliedIndex = await this.archive.beforeSnapshot(spec);
       const taken = await this.snapshots.takeScheduled(spec, priority);
       // The operator may still need the earlier snapshots, for example after restoring the wrong one.
-      const mayPrune = this.ageMs() !== null || this.history.ageMs() > policy.everyMs;
+      const mayPrune = this.isMisdated() || this.ageMs() !== null || this.history.ageMs() > policy.everyMs;
       this.bases =
         this.archive.needsBase() && (this.ageMs() ?? policy.everyMs) < policy.everyMs ? this.bases + 1 : 0;
       this.newestVerified = taken;
+      await this.history.discard(fromOtherData(await this.ownSnapshots(), taken));
       const logIndex = await this.archive.addBase(spec, taken, appliedIndex);
       await this.uploader.enqueue(taken, spec, logIndex);
       this.isArchiveDue = true;
@@ -254,11 +277,15 @@ export class SnapshotSchedule {
       this.last = { at: at(), ok: false, text };
       await this.healer.events.record('failed', rule, text, { failures: this.failures });
     }
-    await this.refreshNewest();
+    await this.budget.enforce(await this.refreshNewest(), 'afterSnapshot');
+  }
+
+  private isMisdated(): boolean {
+    return this.newestVerified !== undefined && isFromFuture(this.newestVerified.at, this.host.clock.now().getTime());
   }
 
   private async prune(policy: SnapshotPolicy): Promise<void> {
-    const going = snapshotsToPrune(await this.ownSnapshots(), policy, this.host.clock.now().getTime());
+    const going = expiredSnapshots(await this.ownSnapshots(), policy, this.host.clock.now().getTime());
     if (going.length === 0) return;
     await this.snapshots.remove(going);
     const names = going.map(({ name }) => name).join(', ');
@@ -275,17 +302,17 @@ export class SnapshotSchedule {
     });
   }
 
-  private async refreshNewest(): Promise<void> {
-    const stored = await this.ownSnapshots();
+  private async refreshNewest(): Promise<StoredSnapshot[]> {
+    const stored = await this.stored();
     this.supersededBytes = supersededSnapshots(stored).reduce((sum, { bytes }) => sum + bytes, 0);
     this.newestVerified = stored.findLast(
-      ({ verified, at }) => verified !== null && !this.history.isDiscarded(at),
+      ({ origin, verified, at }) => origin === 'scheduled' && verified !== null && !this.history.isDiscarded(at),
     );
+    return stored;
   }
 
   private async ownSnapshots(): Promise<StoredSnapshot[]> {
-    const all = await (await this.snapshots.store()).list();
-    return all.filter(({ origin }) => origin === 'scheduled');
+    return (await this.stored()).filter(({ origin }) => origin === 'scheduled');
   }
 
   /**

@@ -65,6 +65,14 @@ export class SnapshotHistory {
     }
   }
 
+  /** Adds snapshots to the list. If that cannot be saved, the next snapshot finds them again. */
+  async discard(takenAt: readonly string[]): Promise<void> {
+    const added = takenAt.filter((at) => !this.isDiscarded(at));
+    if (this.history === undefined || added.length === 0) return;
+    this.history.discarded.push(...added);
+    await this.file.save(this.history).catch(() => {});
+  }
+
   isDiscarded(takenAt: string): boolean {
     const { history, currentId } = this;
     return history !== undefined && (history.id !== currentId || history.discarded.includes(takenAt));

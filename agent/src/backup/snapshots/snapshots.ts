@@ -34,7 +34,7 @@ const collectEveryBytes = 16 * pieceBytesMax;
 export type DataDirRequest = Omit<RestoreRequest, 'file' | 'checksum'>;
 
 export class Snapshots {
-  private readonly task = new SingleTask();
+  readonly task = new SingleTask();
 
   constructor(private readonly host: AgentHost) {}
 
@@ -53,6 +53,13 @@ export class Snapshots {
       this.host.files.freeBytes(store.directory),
     ]);
     return { directory: store.directory, freeBytes, snapshots };
+  }
+
+  async progress(): Promise<{ task: string | null; writtenBytes: number }> {
+    const { uploadDir, testRestoreDir } = await this.store();
+    // The task can delete a file while it is being measured.
+    const measure = (path: string) => this.host.files.usedBytes(path).catch(() => 0);
+    return { task: this.task.current ?? null, writtenBytes: (await measure(uploadDir)) + (await measure(testRestoreDir)) };
   }
 
   async beginUpload(file: AnnouncedFile): Promise<{ received: number }> {

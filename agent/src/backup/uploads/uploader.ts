@@ -7,6 +7,7 @@ import { readRenewalFailure, renewCredentials, workerConfig } from './credential
 import { createHash } from 'node:crypto';
 import {
   Fault,
+  isFromFuture,
   type MemberSpec,
   type StoredSnapshot,
   type UploadConfig,
@@ -107,9 +108,10 @@ export class Uploader {
     const config = await this.store.config();
     if (config === undefined) return { config: null, newest: null, failure: null };
     const { newest, failure } = progressAt(config, await this.store.progress());
+    const isCurrent = (at: string) => !this.parts.isDiscarded(at) && !isFromFuture(at, this.host.clock.now().getTime());
     return {
       config: { sha256: digestOf(config), settings: config.settings },
-      newest: newest === null || this.parts.isDiscarded(newest.takenAt) ? null : newest,
+      newest: newest !== null && isCurrent(newest.takenAt) ? newest : null,
       failure: failure ?? (await readRenewalFailure(this.host)),
     };
   }
@@ -160,9 +162,11 @@ export class Uploader {
     const now = this.host.clock.now().toISOString();
     await this.update((stored) => {
       const progress = progressAt(config, stored);
+      // The clock may have been set back since the first failure.
+      const since = [progress.failure?.since ?? now, now].sort()[0]!;
       return result.kind === 'uploaded'
         ? { ...progress, newest: result.snapshot, failure: null }
-        : { ...progress, failure: { since: progress.failure?.since ?? now, problem: result.problem } };
+        : { ...progress, failure: { since, problem: result.problem } };
     });
     this.failures = result.kind === 'uploaded' ? 0 : this.failures + 1;
     if (result.kind === 'failed') return this.report('upload', `cannot upload ${name}`, result.problem);

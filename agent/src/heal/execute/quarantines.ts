@@ -17,11 +17,36 @@ import {
   walPathOf,
 } from '../../member/data/wal-links.js';
 
+export interface RepairQuarantine {
+  readonly path: string;
+  readonly ageMs: number;
+  readonly retention: 'protected' | 'history' | 'expired';
+}
+
 export async function pruneQuarantines(
-  { files, clock, log }: Pick<AgentHost, 'files' | 'clock' | 'log'>,
+  host: Pick<AgentHost, 'files' | 'clock' | 'log'>,
+  heal: HealStore,
+  spec: Pick<MemberSpec, 'healing' | 'etcd'>,
+): Promise<void> {
+  for (const { path, retention } of await listRepairQuarantines(host, heal, spec)) {
+    if (retention !== 'expired') continue;
+    await removeQuarantine(host.files, spec.etcd.dataDir, path);
+    host.log.info({ path }, 'deleted a quarantined data directory that exceeded the age or size limit');
+  }
+}
+
+export async function removeQuarantine(files: Files, dataDir: string, path: string): Promise<void> {
+  const wal = await modifiableWalHome(files, walPathOf(path));
+  if (wal !== undefined && wal !== (await walHomeOf(files, dataDir))) await files.removeTree(wal);
+  await files.removeTree(path);
+}
+
+/** Newest first. */
+export async function listRepairQuarantines(
+  { files, clock }: Pick<AgentHost, 'files' | 'clock'>,
   heal: HealStore,
   { healing, etcd }: Pick<MemberSpec, 'healing' | 'etcd'>,
-): Promise<void> {
+): Promise<RepairQuarantine[]> {
   const { history } = await heal.read();
   // An operator may have copied quarantined data back, in which case its WAL is in use again.
   const liveWal = await walHomeOf(files, etcd.dataDir);
@@ -36,24 +61,15 @@ export async function pruneQuarantines(
   const newest = found.at(-1);
   const begunWith = found.find(({ repair }) => repair === newest?.repair);
   let keptBytes = 0;
-  for (const { path, endedMs, bytes } of found
-    .filter((each) => each !== newest && each !== begunWith)
-    .reverse()) {
-    const old = clock.now().getTime() - endedMs > healing.quarantineMs;
-    if (old || keptBytes + bytes > healing.quarantineBytesMax) {
-      const wal = await modifiableWalHome(files, walPathOf(path));
-      if (wal !== undefined && wal !== liveWal) await files.removeTree(wal);
-      await files.removeTree(path);
-      log.info(
-        { path, bytes },
-        old
-          ? 'deleted a quarantined data directory because its retention period expired'
-          : 'deleted a quarantined data directory to stay within the size limit for quarantined data',
-      );
-    } else {
-      keptBytes += bytes;
-    }
-  }
+  return found.toReversed().map((each) => {
+    const { path, endedMs, bytes } = each;
+    const ageMs = clock.now().getTime() - endedMs;
+    if (each === newest || each === begunWith) return { path, ageMs, retention: 'protected' };
+    if (ageMs > healing.quarantineMs || keptBytes + bytes > healing.quarantineBytesMax)
+      return { path, ageMs, retention: 'expired' };
+    keptBytes += bytes;
+    return { path, ageMs, retention: 'history' };
+  });
 }
 
 /**

@@ -1,5 +1,6 @@
 /** Formats cluster status as a structured document or a one-page summary. */
 
+import { quarantineLines, retentionLines } from '../../cluster/status/backups/disk-budgets.js';
 import { type HealStatus, sizeText, slownessText } from '@etcd-agent/protocol';
 import { adviceOn, stepsOf } from '../../base/advice/advice.js';
 import { coordinator, storedCommand } from '../../base/advice/coordinator.js';
@@ -73,6 +74,7 @@ export function statusDocument(status: ClusterStatus) {
     snapshots: status.snapshots,
     uploads: status.uploads,
     ...(status.archive && { archive: status.archive }),
+    diskBudgets: status.diskBudgets,
     webhook: status.webhook ?? null,
     certificates: status.certificates,
     hardening: status.hardening,
@@ -187,6 +189,7 @@ export function statusProblems(status: ClusterStatus): readonly string[] {
     ...uploadLines(uploads, true)
       .slice(1)
       .map((line) => `uploads: ${line.trim()}`),
+    ...retentionLines(status.diskBudgets),
     ...archiveProblems(status.archive).map((line) => `log archive: ${line}`),
     ...webhookLines(status.webhook)
       .slice(1)
@@ -395,11 +398,13 @@ function pauseLines(healing: readonly HealStatus[]): readonly string[] {
   return [...new Set(pauses)];
 }
 
-function snapshotLines({ agents, snapshots, uploads, archive }: ClusterStatus): string[] {
+function snapshotLines({ agents, snapshots, uploads, archive, diskBudgets }: ClusterStatus): string[] {
   const isComplete = agents.every(({ connected }) => connected);
   return [
     ...scheduledLines(snapshots, isComplete),
     ...uploadLines(uploads, isComplete),
     ...archiveLines(archive),
+    ...retentionLines(diskBudgets),
+    ...quarantineLines(diskBudgets),
   ];
 }

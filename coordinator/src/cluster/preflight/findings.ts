@@ -26,6 +26,7 @@ export const checks = [
   'reach-peer',
   'data-dir',
   'disk-free',
+  'disk-budget',
   'disk-fsync',
   'wal-dir',
   'wal-fsync',

@@ -1,4 +1,5 @@
 /** Computes the cluster status independently of the output format. This module has no side effects. */
+import type { DiskBudgetRow } from './backups/disk-budgets.js';
 import { type EtcdErrorKind, effectiveQuota, type Member } from '@etcd-agent/etcd';
 import type { HealStatus, Waiting } from '@etcd-agent/protocol';
 import type { ExitName } from '../../base/failure.js';
@@ -51,6 +52,7 @@ export interface ClusterStatus {
   readonly uploads: UploadedSnapshots | null;
   /** Undefined without `snapshots.continuous`. */
   readonly archive?: ArchivedLog | undefined;
+  readonly diskBudgets: readonly DiskBudgetRow[];
   /** Undefined if the topology has no webhook. Does not affect the verdict. */
   readonly webhook: StatusFacts['webhook'];
   readonly certificates: readonly CertificateView[];
@@ -186,6 +188,7 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     snapshots,
     uploads,
     archive,
+    diskBudgets: agents.diskBudgets ?? [],
     webhook: facts.webhook,
     certificates,
     trust,

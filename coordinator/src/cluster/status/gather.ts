@@ -1,4 +1,5 @@
 /** Collects raw status data about the members, agents and certificates without interpreting it. */
+import type { DiskBudgetRow } from './backups/disk-budgets.js';
 import { certificateSha256, splitCertificates } from '@etcd-agent/pki';
 import type {
   ArchiveStatus,
@@ -198,6 +199,7 @@ interface AgentsView {
   readonly uploads?: readonly AgentUploads[];
   /** By node. Undefined without `snapshots.continuous`. */
   readonly archives?: ReadonlyMap<string, ArchiveStatus> | undefined;
+  readonly diskBudgets?: readonly DiskBudgetRow[];
   readonly webhooks?: readonly AgentWebhook[];
   readonly adopted?: HardeningFacts['adopted'];
   readonly caKeyFiles?: HardeningFacts['caKeyFiles'];
@@ -228,6 +230,7 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
   const newerSpecs: MemberSpec[] = [];
   const olderSpecs: MemberSpec[] = [];
   const uploads: AgentUploads[] = [];
+  const diskBudgets = new Map<string, DiskBudgetRow>();
   const webhooks: AgentWebhook[] = [];
   const archives = topology.snapshots?.continuous ? new Map<string, ArchiveStatus>() : undefined;
   const s3 = topology.snapshots?.s3;
@@ -240,7 +243,7 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
       try {
         const spec = link.hello.generation === generation ? null : (await link.call('spec.get', {})).spec;
         if (spec !== null) (spec.generation > generation ? newerSpecs : olderSpecs).push(spec);
-        const [snapshot, view, status, latency, changed, uploaded, webhook, archived] = await Promise.all([
+        const [snapshot, view, status, latency, changed, uploaded, webhook, archived, budget] = await Promise.all([
           // `viewMembers` queries etcd, so the agent need not open a connection to it.
           link.call('node.observe', { etcd: 'leave' }),
           // These calls are best effort. If they fail, the node still appears in the status output.
@@ -251,6 +254,7 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
           s3 && agentUploads(link, s3),
           topology.webhook && agentWebhook(link),
           archives && link.call('peer.archive', {}).catch(() => undefined),
+ link.call('disk.budget', {}).catch(() => undefined),
         ]);
         snapshots.set(name, snapshot);
         if (adopted !== undefined) keyFiles.set(name, await caKeyFilesOn(link));
@@ -260,6 +264,7 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
         if (uploaded !== undefined) uploads.push(uploaded);
         if (webhook !== undefined) webhooks.push(webhook);
         if (archived?.archive) archives?.set(name, archived.archive);
+        if (budget !== undefined) diskBudgets.set(name, { node: name, ...budget });
         if (changed !== undefined) rewritten.set(name, changed.files);
       } catch (error) {
         failed.push({ nodeAddress: link.nodeAddress, failure: nodeFailure(link.nodeAddress, error) });
@@ -309,6 +314,7 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
     hashed,
     uploads,
     archives,
+    diskBudgets: nodeAddresses.flatMap(({ name }) => diskBudgets.get(name) ?? []),
     webhooks,
     adopted,
     caKeyFiles: nodeAddresses.map(({ name }) => ({ node: name, paths: keyFiles.get(name) ?? [] })),

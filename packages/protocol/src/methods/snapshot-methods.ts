@@ -89,6 +89,12 @@ export const snapshotMethods = defineMethods({
    * while etcd is still writing to its database. Requires agent level 11.
    */
   'snapshot.ofWal': { roles: ['coordinator'], params: z.strictObject({}), result: storedSnapshotSchema },
+  /** The running task, and the size of its temporary files. Requires agent level 11. */
+  'snapshot.progress': {
+    roles: ['coordinator'],
+    params: z.strictObject({}),
+    result: z.strictObject({ task: z.string().max(200).nullable(), writtenBytes: z.int().min(0) }),
+  },
   /** Reads a chunk of a stored snapshot, starting at `offset`. Returns an empty chunk at the end of the file. */
   'snapshot.read': {
     roles: ['coordinator'],

@@ -43,6 +43,7 @@ export class Archive {
       ...uploads,
       archivedIndex: follower.archivedIndex,
       unbrokenAfter: store.unbrokenAfter(follower.after),
+      storedBytes: store.bytes,
       hasUnwritten: follower.hasUnwritten,
       problem: problem ?? uploads.problem,
       losses,

@@ -3,7 +3,6 @@ import type { WorkerConfig } from '../../uploads/credentials.js';
 import type { IndexRange, RevisionSample } from '@etcd-agent/etcd';
 import type { ArchiveStatus } from '@etcd-agent/protocol';
 import type { Base } from './layout.js';
-import type { SpaceNeeds } from './plan/space.js';
 
 export interface Round {
   /** These four stay the same for the life of a worker. */
@@ -21,7 +20,8 @@ export interface Round {
   /** Completes a segment even if it is not due. */
   readonly flush: boolean;
   readonly bases: readonly Base[];
-  readonly space: SpaceNeeds;
+  /** The archive pauses if less disk space than this is free. */
+  readonly floorBytes: number;
   readonly upload: UploadRound | undefined;
 }
 
@@ -39,6 +39,7 @@ export interface RoundResult {
   readonly archivedIndex: number;
   /** The archive has no gap after this index. */
   readonly unbrokenAfter: number;
+  readonly storedBytes: number;
   readonly hasUnwritten: boolean;
   /** The age of the oldest segment that is not in the bucket, or null if there is none. */
   readonly uploadLagMs: number | null;

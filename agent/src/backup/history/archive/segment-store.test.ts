@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { linuxFiles } from '@etcd-agent/platform';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { listSegments } from './layout.js';
-import { etcdReserveBytes, planSpace, reserveBytes } from './plan/space.js';
 import { SegmentStore } from './segment-store.js';
 import { linuxArchiveHost } from './worker.js';
 
@@ -12,7 +11,6 @@ const [abandoned, current] = ['a', 'b'].map((digit) => `${digit.repeat(36)}-${di
   string,
   string,
 ];
-const needs = { dbSizeBytes: 1e9, minFreeBytes: 1e9 };
 const base = (history: string, index: number) => ({
   history,
   index,
@@ -32,7 +30,7 @@ const remaining = () =>
   );
 const withFree = (bytes: number) => {
   vi.spyOn(linuxFiles, 'freeBytes').mockResolvedValue(bytes);
-  return store.ensureSpace(needs);
+  return store.requireSpace(1e9);
 };
 
 beforeEach(async () => {
@@ -57,19 +55,8 @@ it('segments are kept from the oldest snapshot of their history onward', async (
   expect([store.unbrokenAfter(30), store.unbrokenAfter(35)]).toEqual([10, 35]);
 });
 
-it('low disk space deletes the oldest segment of an abandoned history first, and reports it', async () => {
-  await withFree(reserveBytes(needs) - 1);
-  expect(await remaining()).toEqual(['20,30', '10,20,30']);
-  expect([...store.losses].join()).toContain('disk space is low');
-});
-
-it('if the reserve is out of reach, archiving pauses, and only the needs of etcd delete the archive', async () => {
-  await expect(withFree(etcdReserveBytes(needs))).rejects.toThrow('minFreeBytes need');
+it('low disk space pauses the archive without deleting a segment', async () => {
+  await withFree(1e9);
+  await expect(withFree(1e9 - 1)).rejects.toThrow('minFreeBytes need');
   expect(await remaining()).toEqual(['10,20,30', '10,20,30']);
-  await expect(withFree(1e6)).rejects.toThrow('minFreeBytes need');
-  expect(await remaining()).toEqual(['', '']);
-});
-
-it('the archive never exceeds the free space', () => {
-  expect(planSpace(needs, 40e9, 60e9)).toEqual({ deleteBytes: 10e9, mayWrite: true });
 });

@@ -10,7 +10,6 @@ import {
 import { sizeText } from '@etcd-agent/protocol';
 import type { ArchiveHost } from './archive-host.js';
 import { type Base, ensureDirectory, listHistories, listSegments, readWhole, segmentPath } from './layout.js';
-import { planSpace, reserveBytes, type SpaceNeeds } from './plan/space.js';
 
 export interface StoredSegment extends SegmentName {
   readonly history: string;
@@ -22,10 +21,10 @@ export interface StoredSegment extends SegmentName {
 export class SegmentStore {
   /** The segments of the current history, oldest first. */
   readonly current: StoredSegment[] = [];
-  /** Describes the segments that were deleted early. The caller empties it. */
+  /** Describes the segments that were lost. The caller empties it. */
   readonly losses = new Set<string>();
   private abandoned: StoredSegment[] = [];
-  private bytes = 0;
+  bytes = 0;
   private gapIndex = 0;
   private prunedFor = '';
 
@@ -53,7 +52,6 @@ export class SegmentStore {
         });
         store.bytes += size;
       }
-    store.abandoned.sort((a, b) => a.atMs - b.atMs);
     store.gapIndex = mergeRanges(store.current).at(-1)?.after ?? 0;
     return store;
   }
@@ -117,20 +115,11 @@ export class SegmentStore {
     this.prunedFor = names;
   }
 
-  /** Deletes the oldest segments if disk space is low. Throws if there is still too little to continue. */
-  async ensureSpace(needs: SpaceNeeds): Promise<void> {
+  /** Throws if disk space is low. Only the agent's disk budget decides what to delete then. */
+  async requireSpace(floorBytes: number): Promise<void> {
     const freeBytes = await this.host.files.freeBytes(this.logDir);
-    const { deleteBytes, mayWrite } = planSpace(needs, freeBytes, this.bytes);
-    for (const keptBytes = this.bytes - deleteBytes; this.bytes > keptBytes; ) {
-      const oldest = this.abandoned.shift() ?? this.current.shift();
-      if (oldest === undefined) break;
-      await this.remove(oldest);
-      this.losses.add(`deleted the oldest segments in ${this.logDir}, because disk space is low`);
-    }
-    if (!mayWrite)
-      throw new Error(
-        `${this.logDir} has ${sizeText(freeBytes)} free, but etcd, the next snapshot and minFreeBytes need ${sizeText(reserveBytes(needs))}`,
-      );
+    if (freeBytes < floorBytes)
+      throw new Error(`${this.logDir} has ${sizeText(freeBytes)} free, but etcd and minFreeBytes need ${sizeText(floorBytes)}`);
   }
 
   private async remove(segment: StoredSegment): Promise<void> {

@@ -50,7 +50,7 @@ export class WalFollower {
 
   async follow(round: Round): Promise<void> {
     this.samples = [...this.samples, ...round.samples].slice(-samplesMax);
-    await this.store.ensureSpace(round.space);
+    await this.store.requireSpace(round.floorBytes);
     try {
       await this.read(round);
     } catch (error) {
@@ -119,13 +119,13 @@ export class WalFollower {
   }
 
   /** Writes the entries up to `index` as a segment, unless there are none. */
-  private async complete({ history, space }: Round, index: number): Promise<void> {
+  private async complete({ history, floorBytes }: Round, index: number): Promise<void> {
     const entries = this.entries.filter((entry) => entry.index <= index);
     // Ending at an archived entry makes the last segments of all hosts end at the same index.
     const last = entries.at(-1)?.index;
     if (last === undefined) return;
     const samples = this.samples.filter(({ maxIndex }) => maxIndex <= index);
-    await this.store.ensureSpace(space);
+    await this.store.requireSpace(floorBytes);
     await this.store.write({ history, after: this.after, last, samples, entries });
     this.entries = this.entries.slice(entries.length);
     this.bytes = this.entries.reduce((sum, { data }) => sum + data.length, 0);

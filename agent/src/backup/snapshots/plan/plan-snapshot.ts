@@ -5,7 +5,7 @@
  * that they report. When a snapshot is due, the first-ranked agent takes it immediately, and the others wait for a
  * delay proportional to their rank. If two agents still try at the same time, a lock in etcd lets only one proceed.
  */
-import { type SnapshotPolicy, type StoredSnapshot, sizeText, timeText } from '@etcd-agent/protocol';
+import { type SnapshotPolicy, type StoredSnapshot, sizeText, snapshotReserveBytes, timeText } from '@etcd-agent/protocol';
 
 /**
  * An agent that could take a snapshot. `ageMs` is the age of its newest verified snapshot since the last restore, or
@@ -29,6 +29,10 @@ export interface SnapshotSituation {
   /** The other agents that are currently reachable. */
   readonly peers: readonly Candidate[];
   readonly freeBytes: number;
+  /** The size of the history that the disk budget would delete for a snapshot. */
+  readonly reclaimableBytes?: number;
+  /** Whether this host's newest snapshot is dated in the future. It would look recent when that date arrives. */
+  readonly isMisdated?: boolean;
   /** The size of the `supersededSnapshots`, which becomes available to the test restore. */
   readonly supersededBytes?: number;
   /** Database size as reported by etcd. */
@@ -54,8 +58,6 @@ export type SnapshotDecision =
   /** Do not take a snapshot now. `notable` is true if the reason should be reported to the operator. */
   | { readonly kind: 'wait'; readonly why: string; readonly notable: boolean };
 
-/** Extra disk space for a test restore, to allow for the WAL segments and for database growth when etcd starts. */
-const testRestoreBytes = 192 * 1024 ** 2;
 /**
  * When a snapshot is due, an agent waits one time slot for each agent ranked ahead of it. A slot is 1/20 of the
  * snapshot interval, clamped to the bounds below.
@@ -75,7 +77,7 @@ export function planSnapshot(situation: SnapshotSituation): SnapshotDecision {
     .reduce<Candidate | undefined>((a, b) => (a === undefined || b.ageMs! < a.ageMs! ? b : a), undefined);
   const dueMs = newest === undefined ? Number.POSITIVE_INFINITY : newest.ageMs! - policy.everyMs;
   const needsBase = isBaseDue(situation);
-  if (dueMs < 0 && !needsBase)
+  if (dueMs < 0 && !needsBase && !situation.isMisdated)
     return wait(
       `the latest snapshot is ${timeText(newest!.ageMs!)} old (${newest!.node}); the next is due in ${timeText(-dueMs)}`,
     );
@@ -92,6 +94,7 @@ export function planSnapshot(situation: SnapshotSituation): SnapshotDecision {
   const shortage = spaceShortage(situation);
   if (shortage !== undefined) return wait(shortage, true);
   if (needsBase) return { kind: 'take', why: 'the archived log on this host has no snapshot to start from' };
+  if (situation.isMisdated) return { kind: 'take', why: "this host's newest snapshot is dated in the future" };
   const before = peers.filter((peer) => peer.eligible && ranksBefore(peer, me, policy));
   const slotMs = newest === undefined && isRestored ? 0 : policy.everyMs / precedenceShare;
   const turnMs = Math.min(Math.max(slotMs, precedenceMsMin), precedenceMsMax) * before.length;
@@ -129,15 +132,16 @@ function isBaseDue({ missingBase, me, policy }: SnapshotSituation): boolean {
   return me.ageMs === null || me.ageMs >= delayMs;
 }
 
-function spaceShortage({
+export function spaceShortage({
   policy,
   freeBytes,
   dbSizeBytes,
   supersededBytes = 0,
-}: SnapshotSituation): string | undefined {
+  reclaimableBytes = 0,
+}: Pick<SnapshotSituation, 'policy' | 'freeBytes' | 'dbSizeBytes' | 'supersededBytes' | 'reclaimableBytes'>): string | undefined {
   const wanted =
-    dbSizeBytes + Math.max(0, dbSizeBytes - supersededBytes) + testRestoreBytes + policy.minFreeBytes;
-  if (freeBytes >= wanted) return undefined;
+    snapshotReserveBytes(dbSizeBytes, policy.minFreeBytes) - Math.min(dbSizeBytes, supersededBytes);
+  if (freeBytes + reclaimableBytes >= wanted) return undefined;
   return `the snapshot directory has ${sizeText(freeBytes)} free, but a snapshot, its test restore and minFreeBytes require ${sizeText(wanted)}`;
 }
 

@@ -83,7 +83,7 @@ export async function scheduleHistory(
 ): Promise<ScheduleHistory | undefined> {
   if (record?.completedAt === undefined || record.underWay !== undefined) return undefined;
   if (record.adoption?.stage === 'taking') return undefined;
-  const clusterAgeMs = Date.now() - Math.max(Date.parse(record.completedAt), Date.parse(record.recordedAt));
+  const clusterAgeMs = Math.abs(Date.now() - Math.max(Date.parse(record.completedAt), Date.parse(record.recordedAt)));
   const newest = newestSnapshot(views.filter((view) => !missedRestore(view, record)));
   const withoutSnapshotMs = Math.min(clusterAgeMs, newest?.ageMs ?? clusterAgeMs);
   const { snapshots: settings } = cluster.topology;
@@ -106,12 +106,12 @@ export async function scheduleHistory(
   };
 }
 
-/** Returns the time since the topology or the cluster record last changed. */
+/** Returns the time since the topology or the cluster record last changed. A future date must not extend the grace period. */
 async function unchangedMs({ state }: Cluster): Promise<number> {
   const changes = await Promise.all(
     ['cluster.yaml', 'bootstrap.json'].map((name) => modifiedAt(state.file(name))),
   );
-  return Date.now() - Math.max(...changes.map(Number));
+  return Math.abs(Date.now() - Math.max(...changes.map(Number)));
 }
 
 async function readScheduleEvents(link: NodeLink, ageMsMax: number): Promise<ScheduleEvent[]> {

@@ -1,10 +1,11 @@
 /** Reports when the cluster's certificates expire and how to renew them. This module has no side effects. */
-import { classifyExpiry, type ExpiryStatus } from '@etcd-agent/pki';
+import { classifyExpiry, type ExpiryStatus, isDueForRenewal } from '@etcd-agent/pki';
 import { type CertificateUse, certificateUse, clientCertificateName } from '@etcd-agent/protocol';
 import type { ExitName } from '../../../base/failure.js';
 import type { CertificateRow } from '../../../store/ca/ledger/certificate-row.js';
 
 const dayMs = 24 * 3_600_000;
+const renewalGraceMs = 7 * dayMs;
 
 export interface CertificateView extends CertificateRow {
   readonly ca: string;
@@ -12,6 +13,8 @@ export interface CertificateView extends CertificateRow {
   readonly standing: ExpiryStatus | 'untrusted';
   /** The command that renews the certificate. */
   readonly renewedBy: string;
+  /** Set if the daily renewal should have replaced the certificate more than a week ago. */
+  readonly renewalOverdue?: true;
 }
 
 /** Maps certificate names to their issuing CA. CA certificates are shown as self-signed. */
@@ -50,8 +53,11 @@ export function certificateRows(certificates: readonly CertificateRow[], now: Da
   const rows = certificates.map((row): CertificateView => {
     const notAfter = new Date(row.notAfter);
     const notBefore = row.notBefore === undefined ? undefined : new Date(row.notBefore);
+    const isAutomatic = renewedBy(row, own) === commands.current && row.name in authorities;
+    const wasDue = isDueForRenewal({ notBefore, notAfter }, new Date(now.getTime() - renewalGraceMs));
     return {
       ...row,
+      ...(isAutomatic && wasDue && { renewalOverdue: true }),
       ca: row.isClient
         ? 'etcd'
         : row.exportedBy !== undefined
@@ -75,7 +81,7 @@ export function certificateExit(rows: readonly Pick<CertificateView, 'standing'>
  * expired, suggests `certs renew`, which also restarts etcd to load the renewed certificate.
  */
 export function renewals(rows: readonly CertificateView[]): string[] {
-  const ending = rows.filter(({ standing }) => standing !== 'good');
+  const ending = rows.filter(({ standing, renewalOverdue }) => standing !== 'good' || renewalOverdue);
   const needed = ending.map(({ name, standing, renewedBy, replacedSerial, keptBy }) => {
     if (keptBy !== undefined) return `${renewedBy}   # after removing ${keptBy}; status lists the steps`;
     if (replacedSerial !== undefined) return `${renewedBy}   # after deploying its replacement`;
@@ -89,6 +95,13 @@ export function renewals(rows: readonly CertificateView[]): string[] {
  * warning.
  */
 export function certificateWarnings(rows: readonly CertificateView[]): string[] {
+  const overdue = rows.filter(({ standing, renewalOverdue }) => standing === 'good' && renewalOverdue);
+  const nodes = [...new Set(overdue.map(({ node }) => node))].join(', ');
+  const renewal = `certificate renewal is overdue on ${nodes}: the daily certs renew --due fails or does not run`;
+  return [...expiryWarnings(rows), ...(overdue.length === 0 ? [] : [renewal])];
+}
+
+function expiryWarnings(rows: readonly CertificateView[]): string[] {
   return (['untrusted', 'expired', 'urgent', 'soon'] as const).flatMap((standing) => {
     const of = rows.filter((row) => row.standing === standing);
     if (of.length === 0) return [];

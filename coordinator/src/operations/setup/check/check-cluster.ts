@@ -1,4 +1,5 @@
 /** Runs the preflight checks on every node. Nodes with an outstanding join token are enrolled first. */
+import { checkDiskCapacity } from './disk-capacity.js';
 import { stepsOf } from '../../../base/advice/advice.js';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusals } from '../../../base/advice/refusals.js';
@@ -74,6 +75,7 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
         : await Promise.all(reached.links.map((link) => healingFindings(cluster, link)));
     const { answered: members } = await askAgents(reached, (link) => link.call('node.observe', {}));
     const { answered: configs } = await askAgents(reached, checkAgentConfig);
+    const { answered: disks } = await askAgents(reached, (link) => checkDiskCapacity(link, topology));
     const endings = [
       ...members.map(({ nodeAddress: { name: node }, value: { certificates } }) => ({
         node,
@@ -92,6 +94,7 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
         record,
         new Map(decisions.filter(needsEtcdInstall).map((each) => [each.node, describeDecision(each)])),
       ),
+      ...disks.flatMap(({ value }) => value),
       ...(await askDependents(reached.links)).flatMap(dependentFindings),
       ...waits.flat(),
       ...(await checkAuthentication(

@@ -33,6 +33,11 @@ export const snapshotPolicySchema = z.strictObject({
 });
 export type SnapshotPolicy = z.infer<typeof snapshotPolicySchema>;
 
+/** Whether a wrong clock has dated a backup, or the clock is wrong now. Its age is then unknown. */
+export function isFromFuture(at: string, nowMs: number): boolean {
+  return Date.parse(at) > nowMs + 60_000;
+}
+
 /** The snapshot fields that determine retention. */
 export interface Prunable {
   readonly at: string;
@@ -41,14 +46,14 @@ export interface Prunable {
 
 /**
  * Returns the snapshots to delete, oldest first. The newest verified snapshot and any later ones are always kept, so a
- * snapshot is deleted only if a newer one is known to be restorable.
+ * snapshot is deleted only if a newer one is known to be restorable. One from the future is ignored.
  */
 export function snapshotsToPrune<T extends Prunable>(
   snapshots: readonly T[],
   { keep, maxAgeMs }: Pick<SnapshotPolicy, 'keep' | 'maxAgeMs'>,
   nowMs: number,
 ): T[] {
-  const byAge = [...snapshots].sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
+  const byAge = snapshots.filter(({ at }) => !isFromFuture(at, nowMs)).sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
   const newest = byAge.findIndex(({ verified }) => verified !== null);
   if (newest === -1) return [];
   let kept = 1;

@@ -1,4 +1,5 @@
 /** Lists the snapshots that the agents store. Needs neither etcd nor quorum. */
+import { newestFirst } from './plan/newest-first.js';
 import type { StoredSnapshot } from '@etcd-agent/protocol';
 import { coordinator } from '../../../../base/advice/coordinator.js';
 import { refusals } from '../../../../base/advice/refusals.js';
@@ -38,7 +39,7 @@ export async function withAgentSnapshots<T>(
   const record = (await readClusterRecord(cluster.state)) ?? { unwanted: [] };
   return withAgents(cluster, cluster.nodeAddresses, async (reached) => {
     const { answered, silent } = await askAgents(ignoreRemovedNodeFailures(reached, record), snapshotsOn);
-    const snapshots = answered.flatMap(({ value }) => value).sort((a, b) => a.ageMs - b.ageMs);
+    const snapshots = newestFirst(answered.map(({ value }) => value));
     return use({ snapshots, silent, anyAnswered: answered.length > 0 });
   });
 }

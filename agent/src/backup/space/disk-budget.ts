@@ -1,0 +1,136 @@
+/** Applies `planDisk` to each file system. The snapshot schedule calls it, even if the topology has no snapshots. */
+import { isEtcdRunning } from '../../heal/plan/conditions.js';
+import {
+  archiveFloorBytes,
+  type DiskBudgetView,
+  etcdReserveBytes,
+  historyOf,
+  type MemberSpec,
+  type StoredSnapshot,
+  sizeText,
+  snapshotReserveBytes,
+} from '@etcd-agent/protocol';
+import type { Assessment } from '../../heal/assessment.js';
+import type { Healer } from '../../heal/healer.js';
+import { isAnyDefragmenting } from '../../heal/plan/maintenance/maintenance-scope.js';
+import type { AgentHost } from '../../host/agent-host.js';
+import { findQuarantines } from '../disk-report/disk-report.js';
+import type { Archiver } from '../history/archiver.js';
+import type { SpaceBudget } from '../snapshots/schedule.js';
+import type { Snapshots } from '../snapshots/snapshots.js';
+import { deviceOf } from './file-systems.js';
+import { logItems, quarantineItems, type StoredItem, snapshotItems, TemporaryFiles } from './inventory.js';
+import { type DiskNeeds, headroomBytes, planDisk, totalBytes } from './plan/plan-disk.js';
+import { shortRetention } from './plan/short-retention.js';
+
+const intervalMs = 60_000;
+
+export class DiskBudget implements SpaceBudget {
+  reclaimableBytes = 0;
+  private shortRetention: DiskBudgetView['shortRetention'] = null;
+  private planned = { atMs: Number.NEGATIVE_INFINITY, generation: 0, dbSizeBytes: 0 };
+  private readonly temporaryFiles: TemporaryFiles;
+
+  constructor(
+    private readonly host: AgentHost,
+    private readonly healer: Pick<Healer, 'lastAssessment' | 'events'>,
+    private readonly snapshots: Pick<Snapshots, 'store' | 'task'>,
+    private readonly archiver: Pick<Archiver, 'whileStopped' | 'storedBytes'>,
+  ) {
+    this.temporaryFiles = new TemporaryFiles(host);
+  }
+
+  async view(): Promise<DiskBudgetView> {
+    const spec = this.healer.lastAssessment()?.spec;
+    if (spec === undefined) return { shortRetention: null, kept: [] };
+    const ofRepairs = await quarantineItems(this.host, spec);
+    const running = (await this.host.heal.journal())?.quarantines ?? [];
+    const kept = (await findQuarantines(this.host, spec)).flatMap(({ path, bytes }): DiskBudgetView['kept'] => {
+      const retention = running.includes(path) ? 'protected' : ofRepairs.find((item) => item.path === path)?.retention;
+      if (retention === undefined) return [{ path, bytes, reason: 'operator' }];
+      return retention === 'protected' ? [{ path, bytes, reason: 'latestRepair' }] : [];
+    });
+    return { shortRetention: this.shortRetention, kept };
+  }
+
+  async enforce(stored: readonly StoredSnapshot[], moment: 'idle' | 'beforeSnapshot' | 'afterSnapshot'): Promise<void> {
+    const assessment = this.healer.lastAssessment();
+    if (assessment === undefined || this.isReserveInUse(assessment)) return;
+    const { spec, observed } = assessment;
+    const { planned } = this;
+    const atMs = this.host.clock.monotonicMs();
+    const isRecent = atMs - planned.atMs < intervalMs && spec.generation === planned.generation;
+    if (moment === 'idle' && isRecent && planned.dbSizeBytes > 0) return;
+    // A member that has lost its data needs space for the leader's.
+    const leaderBytes = observed.cluster.kind === 'known' ? observed.cluster.leaderDbBytes : planned.dbSizeBytes;
+    const dbSizeBytes = observed.own.kind === 'answers' ? observed.own.dbSizeBytes : leaderBytes;
+    this.planned = { atMs, generation: spec.generation, dbSizeBytes };
+    try {
+      await this.remove(await this.plan(spec, stored, moment === 'beforeSnapshot'));
+    } catch (error) {
+      this.host.log.warn({ err: error }, 'cannot apply the disk budget');
+    }
+  }
+
+  /** Space that is taken only for a while must not cost any history. */
+  private isReserveInUse({ spec, observed }: Assessment): boolean {
+    const isCopying = (isEtcdRunning(observed) && observed.data.busy !== '') || observed.journal?.joining === true || isAnyDefragmenting(observed);
+    return isCopying || spec.hold !== undefined || this.snapshots.task.current !== undefined;
+  }
+
+  private async plan(spec: MemberSpec, stored: readonly StoredSnapshot[], isSnapshotStarting: boolean): Promise<StoredItem[]> {
+    const { files, clock } = this.host;
+    const { dbSizeBytes } = this.planned;
+    const { snapshots: policy, etcd } = spec;
+    const store = await this.snapshots.store();
+    const dataDevice = await deviceOf(files, etcd.dataDir);
+    const isShared = dataDevice === (await deviceOf(files, store.directory));
+    const quarantines: StoredItem[] = [];
+    for (const item of await quarantineItems(this.host, spec))
+      // Deleting a WAL on a separate disk frees nothing here.
+      if ((await deviceOf(files, item.path)) === dataDevice) quarantines.push(item);
+      else if (item.retention === 'expired') quarantines.push({ ...item, bytes: 0 });
+
+    const etcdBytes = etcdReserveBytes(dbSizeBytes);
+    const needs: DiskNeeds = {
+      etcdBytes: isShared ? etcdBytes : 0,
+      archiveBytes: policy?.continuous ? archiveFloorBytes(dbSizeBytes, policy.minFreeBytes, false) : 0,
+      snapshotBytes: policy ? snapshotReserveBytes(dbSizeBytes, policy.minFreeBytes) : 0,
+      isSnapshotStarting,
+    };
+    const freeBytes = await files.freeBytes(store.directory);
+    const scheduled = stored.filter(({ name, origin }) => origin === 'scheduled' && name.startsWith(`${spec.cluster.name}-`));
+    const snapshots = snapshotItems(store, scheduled, policy?.everyMs ?? Number.POSITIVE_INFINITY, clock.now().getTime());
+    const others = [...(await this.temporaryFiles.list(store, stored)), ...(isShared ? quarantines : [])];
+    const isShort = freeBytes < Math.max(needs.etcdBytes, needs.snapshotBytes, needs.archiveBytes + headroomBytes);
+    const logs = isShort ? await logItems(this.host, store, snapshots, historyOf(spec.cluster)) : [];
+    const plan = planDisk(freeBytes, [...snapshots, ...logs, ...others], needs);
+    this.reclaimableBytes = plan.reclaimableBytes;
+
+    const logBytes = isShort ? totalBytes(logs) : this.archiver.storedBytes();
+    const displaceable = others.filter(({ retention }) => retention !== 'protected');
+    const space = {
+      directory: store.directory,
+      dbSizeBytes,
+      availableBytes: freeBytes + logBytes + totalBytes([...snapshots, ...displaceable]),
+      logBytesPerSnapshot: logBytes / Math.max(1, snapshots.length - 1),
+    };
+    this.shortRetention = policy ? shortRetention(policy, space) : null;
+    if (isShared) return [...plan.remove];
+    const dataNeeds = { etcdBytes, archiveBytes: 0, snapshotBytes: 0, isSnapshotStarting: false };
+    return [...plan.remove, ...planDisk(await files.freeBytes(etcd.dataDir), quarantines, dataNeeds).remove];
+  }
+
+  private async remove(items: readonly StoredItem[]): Promise<void> {
+    const assessment = this.healer.lastAssessment();
+    if (items.length === 0 || assessment === undefined || this.isReserveInUse(assessment)) return;
+    await this.snapshots.task.run('freeing disk space', async () => {
+      for (const { kind, path, bytes, retention, remove } of items) {
+        await (kind === 'log' ? this.archiver.whileStopped(remove) : remove());
+        const what = kind === 'log' ? `the oldest part of ${path}` : path;
+        const reason = retention === 'expired' ? 'it has expired' : 'disk space is low';
+        await this.healer.events.record('done', 'diskBudget', `deleted ${what} (${sizeText(bytes)}), because ${reason}`);
+      }
+    });
+  }
+}

@@ -1,0 +1,33 @@
+/** Finds out which directories share a file system. */
+import { dirname } from 'node:path';
+import type { Files } from '@etcd-agent/platform';
+import type { AgentMethods, ResultOf } from '@etcd-agent/protocol';
+import { databaseOf } from '../../member/data/read-database.js';
+import { SnapshotStore } from '../snapshots/snapshot-store.js';
+import { totalBytes } from './plan/plan-disk.js';
+
+/** If the path does not exist yet, uses its nearest existing ancestor. */
+export async function deviceOf(files: Files, path: string): Promise<number> {
+  const status = await files.stat(path);
+  if ('dev' in status) return status.dev;
+  return path === '/' ? 0 : deviceOf(files, dirname(path));
+}
+
+export async function fileBytes(files: Files, path: string): Promise<number> {
+  const status = await files.stat(path);
+  return status.kind === 'file' ? status.size : 0;
+}
+
+export async function readCapacity(
+  files: Files,
+  dataDir: string,
+  snapshotDir: string,
+): Promise<ResultOf<AgentMethods, 'disk.capacity'>> {
+  const dataBytes = (await files.freeBytes(dataDir)) + (await fileBytes(files, databaseOf(dataDir)));
+  const storedBytes = totalBytes(await new SnapshotStore(files, snapshotDir).list());
+  const data = { path: dataDir, hasData: true, hasSnapshots: false, availableBytes: dataBytes };
+  if ((await deviceOf(files, dataDir)) === (await deviceOf(files, snapshotDir)))
+    return { fileSystems: [{ ...data, hasSnapshots: true, availableBytes: dataBytes + storedBytes }] };
+  const availableBytes = (await files.freeBytes(snapshotDir)) + storedBytes;
+  return { fileSystems: [data, { path: snapshotDir, hasData: false, hasSnapshots: true, availableBytes }] };
+}

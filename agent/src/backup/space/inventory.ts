@@ -1,0 +1,127 @@
+/** Lists what the agent stores besides etcd's live data, and how to delete each item. */
+import { join } from 'node:path';
+import type { MemberSpec, StoredSnapshot } from '@etcd-agent/protocol';
+import { listRepairQuarantines, removeQuarantine } from '../../heal/execute/quarantines.js';
+import type { AgentHost } from '../../host/agent-host.js';
+import { listHistories, listSegments, namesIn, segmentPath } from '../history/archive/layout.js';
+import { listBases } from '../history/bases.js';
+import { agesOf } from '../snapshots/plan/snapshot-order.js';
+import type { SnapshotStore } from '../snapshots/snapshot-store.js';
+import { fileBytes } from './file-systems.js';
+import type { DiskItem, Retention } from './plan/plan-disk.js';
+
+export interface StoredItem extends DiskItem {
+  readonly kind: 'snapshot' | 'log' | 'quarantine' | 'temporary';
+  readonly path: string;
+  remove(): Promise<void>;
+}
+
+type Host = Pick<AgentHost, 'files' | 'clock' | 'heal'>;
+
+/** A temporary file that has not changed for this long gives way if space is short. */
+const abandonedMs = 3_600_000;
+const temporaryMsMax = 24 * 3_600_000;
+
+/** @param scheduled oldest first */
+export function snapshotItems(
+  store: SnapshotStore,
+  scheduled: readonly StoredSnapshot[],
+  everyMs: number,
+  nowMs: number,
+): StoredItem[] {
+  const newest = scheduled.findLastIndex(({ verified }) => verified !== null);
+  const ages = agesOf(scheduled, everyMs, nowMs);
+  return scheduled.map((snapshot, at) => ({
+    kind: 'snapshot',
+    path: store.pathOf(snapshot),
+    bytes: snapshot.bytes,
+    ageMs: ages[at]!,
+    retention: at >= newest ? 'protected' : 'history',
+    remove: () => store.remove(snapshot),
+  }));
+}
+
+/**
+ * Returns the log from each snapshot to the next one as an item of that snapshot's age. This reads the size of every
+ * segment, so call it only if space is short.
+ */
+export async function logItems(
+  { files }: Host,
+  store: SnapshotStore,
+  snapshots: readonly StoredItem[],
+  currentHistory: string,
+): Promise<StoredItem[]> {
+  const bases = await listBases(store, files);
+  const items: StoredItem[] = [];
+  for (const history of await listHistories(store.logDir, files)) {
+    const own = bases.filter((base) => base.history === history);
+    const segments = await listSegments(store.logDir, history, files);
+    // The archive resumes after its last segment.
+    if (history === currentHistory) segments.pop();
+    for (const [at, base] of [undefined, ...own].entries()) {
+      const names = segments.filter(({ last }) => last > (base?.index ?? 0) && last <= (own[at]?.index ?? last));
+      if (names.length === 0) continue;
+      const paths = names.map((name) => segmentPath(store.logDir, history, name));
+      let bytes = 0;
+      for (const path of paths) bytes += await fileBytes(files, path);
+      const snapshot = snapshots.find(({ path }) => path === base?.file);
+      const isNewest = snapshot?.retention === 'protected' || (history === currentHistory && at === own.length);
+      items.push({
+        kind: 'log',
+        path: join(store.logDir, history),
+        bytes,
+        // A log is useless without its snapshot, so it goes first.
+        ageMs: (snapshot?.ageMs ?? Number.MAX_VALUE) + 0.5,
+        retention: isNewest ? 'newestLog' : 'history',
+        async remove() {
+          for (const path of paths) await files.remove(path, { volatile: true });
+        },
+      });
+    }
+  }
+  return items;
+}
+
+export async function quarantineItems(host: Host, spec: MemberSpec): Promise<StoredItem[]> {
+  const found = (await listRepairQuarantines(host, host.heal, spec)).map(
+    async (quarantine): Promise<StoredItem> => ({
+      ...quarantine,
+      kind: 'quarantine',
+      bytes: await host.files.usedBytes(quarantine.path),
+      remove: () => removeQuarantine(host.files, spec.etcd.dataDir, quarantine.path),
+    }),
+  );
+  return Promise.all(found);
+}
+
+/** Partial transfers, and received or replayed snapshots. Their age is monotonic, so a clock step deletes none. */
+export class TemporaryFiles {
+  private firstSeenMs = new Map<string, number>();
+
+  constructor(private readonly host: Host) {}
+
+  async list(store: SnapshotStore, stored: readonly StoredSnapshot[]): Promise<StoredItem[]> {
+    const { files, clock } = this.host;
+    const found = stored
+      .filter(({ origin }) => origin === 'received')
+      .map((each) => ({ path: store.pathOf(each), bytes: each.bytes, remove: () => store.remove(each) }));
+    for (const name of await namesIn(store.uploadDir, files)) {
+      const path = join(store.uploadDir, name);
+      if (name.endsWith('.part')) found.push({ path, bytes: await fileBytes(files, path), remove: () => files.remove(path) });
+    }
+    const previous = this.firstSeenMs;
+    this.firstSeenMs = new Map();
+    return found.map((file) => {
+      const key = `${file.path} ${file.bytes}`;
+      const sinceMs = previous.get(key) ?? clock.monotonicMs();
+      this.firstSeenMs.set(key, sinceMs);
+      const ageMs = clock.monotonicMs() - sinceMs;
+      return { ...file, kind: 'temporary', ageMs, retention: temporaryRetention(ageMs) };
+    });
+  }
+}
+
+function temporaryRetention(ageMs: number): Retention {
+  if (ageMs > temporaryMsMax) return 'expired';
+  return ageMs > abandonedMs ? 'abandoned' : 'inUse';
+}

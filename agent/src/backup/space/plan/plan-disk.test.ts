@@ -1,0 +1,47 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { type DiskNeeds, planDisk, type Retention } from './plan-disk.js';
+
+const GiB = 1024 ** 3;
+const item = (name: string, retention: Retention, size: number, ageMs = 0) => ({ name, retention, bytes: size * GiB, ageMs });
+const stored = [
+  item('newest', 'protected', 8),
+  item('log', 'newestLog', 4),
+  item('previous', 'history', 8, 10),
+  item('quarantine', 'history', 2, 20),
+];
+const needs = { etcdBytes: 8 * GiB, archiveBytes: 9 * GiB, snapshotBytes: 17 * GiB, isSnapshotStarting: false };
+const removed = (free: number, change: Partial<DiskNeeds> = {}, items = stored) =>
+  planDisk(free * GiB, items, { ...needs, ...change })
+    .remove.map(({ name }) => name)
+    .join(' ');
+
+test('the oldest history goes first, and only as much as the next snapshot needs', () => {
+  expect([17, 15, 14].map((free) => removed(free))).toEqual(['', 'quarantine', 'quarantine previous']);
+});
+
+test('the newest log gives way only to etcd, or to the snapshot that replaces it', () => {
+  expect(removed(3)).toBe('quarantine previous');
+  expect(removed(3, { isSnapshotStarting: true })).toBe('quarantine previous log');
+  expect(removed(2, { isSnapshotStarting: true })).toBe('quarantine previous');
+  expect(removed(0, { etcdBytes: 99 * GiB })).toBe('quarantine previous log');
+});
+
+test('a mistyped minFreeBytes deletes nothing', () => {
+  expect(removed(8, { archiveBytes: 1e15, snapshotBytes: 1e15, isSnapshotStarting: true })).toBe('');
+});
+
+test("a running restore's file displaces no history, and an abandoned one goes first", () => {
+  expect(removed(9, {}, [...stored, item('part', 'inUse', 8)])).toBe('');
+  expect(removed(9, {}, [...stored, item('part', 'abandoned', 8)])).toBe('part');
+  expect(removed(99, {}, [item('a', 'abandoned', 8), item('b', 'expired', 8)])).toBe('b');
+});
+
+test('no shortage deletes protected data or a file in use', () => {
+  const bytes = fc.nat(40).map((size) => size * GiB);
+  const anyNeeds = fc.record({ etcdBytes: bytes, archiveBytes: bytes, snapshotBytes: bytes, isSnapshotStarting: fc.boolean() });
+  const items = [...stored, item('part', 'inUse', 1)];
+  const property = fc.property(fc.nat(20), anyNeeds, (free, each) => !/newest|part/.test(removed(free, each, items)));
+  fc.assert(property, { seed: 1 });
+  expect(removed(0, { etcdBytes: 1e15 }, items)).toBe('quarantine previous log');
+});

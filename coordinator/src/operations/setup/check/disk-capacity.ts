@@ -1,0 +1,28 @@
+/** Compares each file system with what the topology needs once the database has reached its quota. */
+import { effectiveQuota } from '@etcd-agent/etcd';
+import { etcdReserveBytes, ignoreUnknownMethod, sizeText, snapshotReserveBytes } from '@etcd-agent/protocol';
+import type { NodeLink } from '../../../cluster/link/dial-node.js';
+import { type Finding, finding } from '../../../cluster/preflight/findings.js';
+import type { Topology } from '../../../store/topology/read.js';
+
+/** Returns no finding if the agent is too old to report its file systems. */
+export async function checkDiskCapacity(
+  { nodeAddress, call }: NodeLink,
+  { etcd, snapshots }: Pick<Topology, 'etcd' | 'snapshots'>,
+): Promise<Finding[]> {
+  const request = { dataDir: nodeAddress.dataDir, ...(snapshots?.dir && { snapshotDir: snapshots.dir }) };
+  const { fileSystems = [] } = (await ignoreUnknownMethod(call('disk.capacity', request))) ?? {};
+  const quota = effectiveQuota(etcd);
+  return fileSystems.flatMap(({ path, hasData, hasSnapshots, availableBytes }) => {
+    const policy = hasSnapshots ? snapshots : undefined;
+    if (!hasData && policy === undefined) return [];
+    const backupBytes = policy && policy.keep * quota + snapshotReserveBytes(quota, policy.minFreeBytes);
+    const neededBytes = (hasData ? quota : 0) + (backupBytes ?? etcdReserveBytes(quota));
+    const uses = [...(hasData ? ['etcd'] : []), ...(policy ? [`${policy.keep} snapshots`] : [])].join(' and ');
+    const log = policy?.continuous ? ' plus the log archive' : '';
+    const message = `${sizeText(availableBytes)} available for ${uses}; a full ${sizeText(quota)} database needs ${sizeText(neededBytes)}${log}`;
+    return finding(nodeAddress, 'disk-budget', availableBytes < neededBytes ? 'warn' : 'ok', message, {
+      next: `enlarge the file system of ${path}, or lower ${policy ? 'snapshots.keep or ' : ''}the quota`,
+    });
+  });
+}

@@ -1,0 +1,19 @@
+/** The free disk space that each kind of work needs. The agents enforce these figures, and `check` adds them up. */
+
+/** Enough for the WAL files that etcd writes before it purges old ones. */
+const walBytes = 256 * 1024 ** 2;
+
+/** etcd needs a second copy of its database to defragment it or to rejoin. */
+export function etcdReserveBytes(dbSizeBytes: number): number {
+  return dbSizeBytes + walBytes;
+}
+
+/** A test restore borrows etcd's reserve, because a member is never defragmented during a snapshot. */
+export function snapshotReserveBytes(dbSizeBytes: number, minFreeBytes: number): number {
+  return dbSizeBytes + etcdReserveBytes(dbSizeBytes) + minFreeBytes;
+}
+
+/** The archive pauses below this. While a snapshot or a replay borrows etcd's reserve, the reserve does not count. */
+export function archiveFloorBytes(dbSizeBytes: number, minFreeBytes: number, isBorrowed: boolean): number {
+  return isBorrowed ? Math.max(minFreeBytes, walBytes / 2) : etcdReserveBytes(dbSizeBytes) + minFreeBytes;
+}
