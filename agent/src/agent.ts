@@ -2,13 +2,14 @@
  * Starts the agent's two main components. The reconciler manages the local etcd. The listener serves requests from
  * coordinators and other agents.
  */
-import { DiskBudget } from './backup/space/disk-budget.js';
+
 import { agentMethods, closeCodes, type MemberSpec, serveRpc } from '@etcd-agent/protocol';
 import { Adoption } from './adopt/adoption.js';
 import { KeyHistory } from './backup/history/key-history.js';
 import { SnapshotSchedule } from './backup/snapshots/schedule.js';
 import { SnapshotHistory } from './backup/snapshots/snapshot-history.js';
 import { Snapshots } from './backup/snapshots/snapshots.js';
+import { DiskBudget } from './backup/space/disk-budget.js';
 import { runJob } from './backup/uploads/job.js';
 import { Uploader } from './backup/uploads/uploader.js';
 import { CertificateWatch } from './certificates/certificate-watch.js';
@@ -105,7 +106,15 @@ export async function startAgent(
   const keyHistory = new KeyHistory(host, reconciler.healer, snapshots);
   keyHistory.start();
   const budget = new DiskBudget(host, reconciler.healer, snapshots, keyHistory.archiver);
-  const schedule = new SnapshotSchedule(host, reconciler.healer, snapshots, uploader, history, keyHistory, budget);
+  const schedule = new SnapshotSchedule(
+    host,
+    reconciler.healer,
+    snapshots,
+    uploader,
+    history,
+    keyHistory,
+    budget,
+  );
   schedule.start();
   const certificates = new CertificateWatch(host, reconciler.healer.events);
   certificates.start();

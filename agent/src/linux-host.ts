@@ -2,6 +2,7 @@
  * The Linux implementation of `AgentHost`. It locks the state directory first, because two agents sharing that
  * directory would each start etcd.
  */
+
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { cancelDowngrade, connectEtcd } from '@etcd-agent/etcd';
@@ -25,6 +26,7 @@ import {
   openReconnectingGrpc,
   ownCpuWaitMs,
   pressure,
+  processActivity,
   resolveName,
   type ServiceManager,
   setSymlinkGuard,
@@ -145,6 +147,7 @@ const linuxMachine: Machine = {
   pressure,
   cpuWaitMs,
   ownCpuWaitMs,
+  processActivity,
   facts: hostFacts,
 };
 

@@ -1,12 +1,14 @@
 /** Checks a member that the agent has just started for the first time. */
+
 import { connectReader, EtcdError } from '@etcd-agent/etcd';
 import { observeUntil, openGrpc, shareableText } from '@etcd-agent/platform';
 import { Fault, type MemberSpec } from '@etcd-agent/protocol';
 import { clientCredentials } from '../certificates/client-certificate.js';
+import { SilentWork } from '../heal/observe/local/silent-work.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { ownEndpoint } from '../member/own-endpoint.js';
 
-/** How long the member may take to serve requests, including the time to replay its WAL. */
+/** How long the member may go without progress before it serves requests. */
 const serveMsMax = 120_000;
 const serviceCheckMs = 500;
 
@@ -15,10 +17,15 @@ export async function waitUntilServing(host: AgentHost, spec: MemberSpec): Promi
   const { clock, services } = host;
   const credentials = (await clientCredentials(host))!;
   let checkedMs = clock.monotonicMs();
+  let untilMs = checkedMs + serveMsMax;
+  const work = new SilentWork(host);
   const attempt = async (): Promise<string | undefined> => {
     if (clock.monotonicMs() - checkedMs > serviceCheckMs) {
       checkedMs = clock.monotonicMs();
-      const { kind } = await services.observe();
+      const state = await services.observe();
+      const { kind } = state;
+      if ('pid' in state && (await work.isProgressing(state.pid, spec.etcd.dataDir, serviceCheckMs)))
+        untilMs = checkedMs + serveMsMax;
       if (['failed', 'restarting', 'conditionFailed', 'inactive'].includes(kind)) {
         const last = shareableText(await services.logTail(2_000).catch(() => ''))
           .trim()
@@ -42,8 +49,12 @@ export async function waitUntilServing(host: AgentHost, spec: MemberSpec): Promi
       reader.close();
     }
   };
-  const limits = { clock, everyMs: 25, untilMs: clock.monotonicMs() + serveMsMax };
-  const why = await observeUntil(attempt, (found) => found === undefined, limits);
+  const limits = { clock, everyMs: 25, untilMs: Number.POSITIVE_INFINITY };
+  const why = await observeUntil(
+    attempt,
+    (found) => found === undefined || clock.monotonicMs() >= untilMs,
+    limits,
+  );
   if (why !== undefined)
     throw new Fault('failed', `etcd did not serve requests with the new configuration: ${why}`);
 }

@@ -11,6 +11,7 @@ import type {
   Logger,
   Owner,
   Pressure,
+  ProcessActivity,
   Resolution,
   ServiceManager,
   ServiceState,
@@ -56,6 +57,7 @@ export interface Machine {
   cpuWaitMs(pid: number): Promise<number | undefined>;
   /** The same for the agent's main thread, or 0 if it is unknown. */
   ownCpuWaitMs(): number;
+  processActivity(pid: number): Promise<ProcessActivity | undefined>;
   facts(): Promise<Pick<HostFacts, 'hostname' | 'os' | 'cpus' | 'memoryBytes' | 'bootId'>>;
 }
 

@@ -94,7 +94,8 @@ describe('the configuration', () => {
       etcdBinary: '/c',
       etcdConfigDir: '/d',
       etcdUser: 'other',
-      logLevel: 'trace',
+      s3CredentialProcess: '/e --role "a b"',
+ logLevel: 'trace',
     } as const;
     const environment = Object.fromEntries(configKeys.map((key) => [environmentName(key), values[key]]));
     const yaml = configKeys.map((key) => `${key}: ${JSON.stringify(values[key])}\n`).join('');

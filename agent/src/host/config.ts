@@ -2,10 +2,11 @@
  * The agent's configuration. Flags override environment variables, which override the YAML file. etcd's own settings
  * come from the member spec sent by the coordinator, not from this configuration.
  */
-import { commandWords } from '@etcd-agent/offsite/formats';
+
 import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
+import { commandWords } from '@etcd-agent/offsite/formats';
 import { agentPortDefault, pathSchema } from '@etcd-agent/protocol';
 import { decodeText, type Problem, readStrictYaml } from '@etcd-agent/strict-yaml';
 import * as z from 'zod';

@@ -1,10 +1,11 @@
 /** The context passed to every RPC handler. */
-import type { DiskBudget } from '../backup/space/disk-budget.js';
+
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { Adoption } from '../adopt/adoption.js';
 import type { KeyHistory } from '../backup/history/key-history.js';
 import type { SnapshotSchedule } from '../backup/snapshots/schedule.js';
 import type { Snapshots } from '../backup/snapshots/snapshots.js';
+import type { DiskBudget } from '../backup/space/disk-budget.js';
 import type { Uploader } from '../backup/uploads/uploader.js';
 import type { Preflight } from '../checks/preflight/preflight.js';
 import type { AgentHost } from '../host/agent-host.js';

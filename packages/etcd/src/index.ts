@@ -176,7 +176,6 @@ export { boltFile } from './testing/bolt-writer.js';
 export { elfArchitecture, elfHeadBytes } from './versions/elf.js';
 export {
   alarmSkipsPermissions,
-  compactMsMax,
   dataDiskBytesMin,
   defragBytesNeeded,
   defragDefect,
@@ -188,6 +187,8 @@ export {
   onlineDefragRisks,
   restartDuringAlarmRisk,
   walDiskBytesMin,
+  workMsFor,
+  workMsMax,
 } from './versions/space-rules.js';
 export { architectureVariables, renderArchitectureConf } from './versions/unsupported-arch.js';
 export type {

@@ -69,9 +69,7 @@ export async function listSnapshots(bucket: Bucket, cluster: string): Promise<Re
   // S3 tolerates 15 minutes of skew, so a date that is further beyond the upload came from a wrong clock.
   const timeOf = ({ takenAt, modifiedAt }: RemoteSnapshot): number =>
     Date.parse(Date.parse(takenAt) - Date.parse(modifiedAt) > 15 * 60_000 ? modifiedAt : takenAt);
-  return [...snapshots.values()].sort(
-    (a, b) => timeOf(b) - timeOf(a) || b.revision - a.revision,
-  );
+  return [...snapshots.values()].sort((a, b) => timeOf(b) - timeOf(a) || b.revision - a.revision);
 }
 
 export async function readDescription(

@@ -43,6 +43,12 @@ export {
   type NumberedLock,
 } from './process/file-lock.js';
 export {
+  ActivityTracker,
+  type ProcessActivity,
+  processActivity,
+  StallWatch,
+} from './process/process-progress.js';
+export {
   currentBootId,
   isSameProcess,
   lockableBytes,
@@ -111,7 +117,7 @@ export { renderBaseUnit, renderDropIn, unitFileHead } from './systemd/unit-file.
 export { recentUnitLines, unitLog } from './systemd/unit-journal.js';
 export type { UnitReading } from './systemd/unit-reading.js';
 export { reloadSystemd, type UnitSources, unitRelations, unitSources } from './systemd/unit-reading.js';
-export { runTemporary } from './temporary/run-temporary.js';
+export { runTemporary, runWhileProgressing } from './temporary/run-temporary.js';
 export type { Launcher, Priority, SharedPaths } from './temporary/temporary-program.js';
 export { removeAbandonedUnits } from './temporary/temporary-unit.js';
 export { opensslRejection, requestRejection, type TlsIdentity, type TlsRole } from './tls/handshake.js';

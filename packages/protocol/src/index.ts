@@ -1,4 +1,5 @@
 export { isBackupOverdue, snapshotGracePeriods } from './backup-overdue.js';
+export { archiveFloorBytes, etcdReserveBytes, snapshotReserveBytes } from './disk-needs.js';
 export {
   type CallerRole,
   caGeneration,
@@ -16,6 +17,7 @@ export {
   exporterLabel,
   proofsEqual,
 } from './enrolment/proof.js';
+export type { DiskBudgetView } from './methods/disk-methods.js';
 export {
   type ArchiveStatus,
   historyLimits,
@@ -241,5 +243,3 @@ export {
 export { fileContextPattern } from './text/file-context.js';
 export { sizeText, timeText } from './text/quantities.js';
 export { timers } from './timers.js';
-export { archiveFloorBytes, etcdReserveBytes, snapshotReserveBytes } from './disk-needs.js';
-export type { DiskBudgetView } from './methods/disk-methods.js';

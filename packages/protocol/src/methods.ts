@@ -2,11 +2,12 @@
  * The agent's RPC methods, with their parameters, results and allowed roles. There is no method for running arbitrary
  * commands, and none may be added.
  */
-import { diskMethods } from './methods/disk-methods.js';
+
 import * as z from 'zod';
 import { nameSchema } from './enrolment/identity.js';
 import { adoptionMethods } from './methods/adoption-methods.js';
 import { certificateMethods } from './methods/certificate-methods.js';
+import { diskMethods } from './methods/disk-methods.js';
 import { etcdMethods } from './methods/etcd-methods.js';
 import { healingMethods } from './methods/healing-methods.js';
 import { historyMethods } from './methods/history-methods.js';

@@ -105,8 +105,12 @@ export class ArchivingHost {
     const healer = { lastAssessment: () => this.#assessment(), events: { record } } as unknown as Healer;
     const store = new agent.SnapshotStore(files, paths.snapshotDir);
     const timeline = new agent.Timeline(host, healer.lastAssessment);
-    const archiver = new agent.Archiver(host, healer, { store: async () => store, task: { current: undefined } }, timeline, () =>
-      this.#startWorker(running),
+    const archiver = new agent.Archiver(
+      host,
+      healer,
+      { store: async () => store, task: { current: undefined } },
+      timeline,
+      () => this.#startWorker(running),
     );
     const running: RunningAgent = { process, files, store, timeline, archiver };
     this.running = running;

@@ -33,6 +33,7 @@ export function simMachine(state: MachineState, disk: SimDisk, process: SimProce
       memoryBytes: 8 * 1024 ** 3,
       bootId: state.bootId,
     }),
+    processActivity: async () => undefined,
     ownCpuWaitMs: () => 0,
     cpuWaitMs: async () => undefined,
   };

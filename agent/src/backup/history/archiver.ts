@@ -2,9 +2,15 @@
  * Drives the archive worker and reports its state. It shares no lock with healing, and all reading, compression and
  * uploading happens in the worker.
  */
-import { workerConfig } from '../uploads/credentials.js';
+
 import { parseEtcdVersion, type RevisionSample, replayObjection } from '@etcd-agent/etcd';
-import { type ArchiveStatus, archiveFloorBytes, historyOf, type MemberSpec, type UploadConfig } from '@etcd-agent/protocol';
+import {
+  type ArchiveStatus,
+  archiveFloorBytes,
+  historyOf,
+  type MemberSpec,
+  type UploadConfig,
+} from '@etcd-agent/protocol';
 import type { Healer } from '../../heal/healer.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { Loop } from '../../host/loop.js';
@@ -12,6 +18,7 @@ import { Mutex } from '../../host/mutex.js';
 import { ResidentWorker } from '../../host/worker-process.js';
 import { walPathOf } from '../../member/data/wal-links.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
+import { workerConfig } from '../uploads/credentials.js';
 import { destinationOf, UploadStore } from '../uploads/upload-store.js';
 import type { Base } from './archive/layout.js';
 import { uploadDelayMs } from './archive/plan/upload-turn.js';
@@ -59,7 +66,9 @@ export class Archiver {
   constructor(
     private readonly host: AgentHost,
     private readonly healer: Pick<Healer, 'lastAssessment' | 'events'>,
-    private readonly snapshots: Pick<Snapshots, 'store'> & { readonly task: { readonly current: string | undefined } },
+    private readonly snapshots: Pick<Snapshots, 'store'> & {
+      readonly task: { readonly current: string | undefined };
+    },
     private readonly timeline: Timeline,
     private readonly startWorker: () => ArchiveWorker = () => new ResidentWorker('archive'),
   ) {}
@@ -204,7 +213,11 @@ export class Archiver {
       isSampling: this.timeline.isCurrent,
       flush: flush || !this.timeline.isCurrent,
       bases: this.bases.list,
-      floorBytes: archiveFloorBytes(status.dbSizeBytes, spec.snapshots!.minFreeBytes, this.snapshots.task.current !== undefined),
+      floorBytes: archiveFloorBytes(
+        status.dbSizeBytes,
+        spec.snapshots!.minFreeBytes,
+        this.snapshots.task.current !== undefined,
+      ),
       upload: config && (await this.uploadRound(spec, history, config)),
     };
     if (this.loop.isClosed) return;

@@ -3,7 +3,7 @@
  * synced and then renamed, so the destination never contains a partial restore.
  */
 import { join } from 'node:path';
-import { featuresOf, type InitialMember, renderInitialCluster } from '@etcd-agent/etcd';
+import { featuresOf, type InitialMember, renderInitialCluster, workMsMax } from '@etcd-agent/etcd';
 import {
   chownAndSyncTree,
   describeResult,
@@ -11,7 +11,7 @@ import {
   type Launcher,
   type Owner,
   type ProgramResult,
-  runTemporary,
+  runWhileProgressing,
   type SharedPaths,
 } from '@etcd-agent/platform';
 import { Fault, sizeText } from '@etcd-agent/protocol';
@@ -24,12 +24,6 @@ import {
 } from '../../member/binary/restore-program.js';
 import { isCausedByData } from './plan/exit-cause.js';
 
-/**
- * Minimum expected disk throughput, in bytes per millisecond. The restore timeout is `restoreMsMin` plus the time
- * needed to write the snapshot at this rate.
- */
-const bytesPerMsMin = 2_000;
-const restoreMsMin = 60_000;
 /** Disk space needed in addition to the database: one preallocated WAL segment, plus headroom for other programs. */
 const walBytes = 64 * 1024 ** 2;
 const spareBytes = 64 * 1024 ** 2;
@@ -86,13 +80,13 @@ export async function restoreWith(
   const bytes = await assertFreeSpace(files, order);
   try {
     await files.makeDirectory(part, { mode: 0o700 });
-    const result = await runTemporary(launcher, {
+    const result = await runWhileProgressing(launcher, {
       binary: program.path,
       directory: part,
       input: order.file,
       args: (visible) => argumentsOf(order, visible),
       environment: restoreEnvironment,
-      timeoutMs: restoreMsMin + bytes / bytesPerMsMin,
+      timeoutMs: workMsMax(bytes),
     });
     if (result.kind !== 'exited' || result.code !== 0) throw restoreFault(order, program.path, result);
     await files.move(join(part, outputName, 'member'), join(part, 'member'));

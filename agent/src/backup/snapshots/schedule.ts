@@ -5,7 +5,6 @@
  * Snapshots from before a restore, undo or recovery do not count, so a new one follows each of those at once.
  */
 
-import { expiredSnapshots, fromOtherData, inCreationOrder } from './plan/snapshot-order.js';
 import { EtcdError, ownKeyPrefix } from '@etcd-agent/etcd';
 import type { Priority } from '@etcd-agent/platform';
 import type { MemberSpec, SnapshotPolicy, SnapshotScheduleView, StoredSnapshot } from '@etcd-agent/protocol';
@@ -26,6 +25,7 @@ import {
   spaceShortage,
   supersededSnapshots,
 } from './plan/plan-snapshot.js';
+import { expiredSnapshots, fromOtherData, inCreationOrder } from './plan/snapshot-order.js';
 import type { SnapshotHistory } from './snapshot-history.js';
 import type { Snapshots } from './snapshots.js';
 
@@ -52,7 +52,10 @@ export interface LogArchive {
 export interface SpaceBudget {
   readonly reclaimableBytes: number;
   /** Deletes what has expired or no longer fits. `stored` is in creation order. Never rejects. */
-  enforce(stored: readonly StoredSnapshot[], moment: 'idle' | 'beforeSnapshot' | 'afterSnapshot'): Promise<void>;
+  enforce(
+    stored: readonly StoredSnapshot[],
+    moment: 'idle' | 'beforeSnapshot' | 'afterSnapshot',
+  ): Promise<void>;
 }
 
 export class SnapshotSchedule {
@@ -251,7 +254,12 @@ export class SnapshotSchedule {
     try {
       await this.syncHistory(spec);
       await this.budget.enforce(await this.stored(), 'beforeSnapshot');
-      const shortage = spaceShortage({ policy, dbSizeBytes: own.kind === 'answers' ? own.dbSizeBytes : 0, supersededBytes: this.supersededBytes, freeBytes: await this.snapshots.freeBytes() });
+      const shortage = spaceShortage({
+        policy,
+        dbSizeBytes: own.kind === 'answers' ? own.dbSizeBytes : 0,
+        supersededBytes: this.supersededBytes,
+        freeBytes: await this.snapshots.freeBytes(),
+      });
       if (shortage !== undefined) throw new Error(shortage);
       const appliedIndex = await this.archive.beforeSnapshot(spec);
       const taken = await this.snapshots.takeScheduled(spec, priority);
@@ -281,7 +289,10 @@ export class SnapshotSchedule {
   }
 
   private isMisdated(): boolean {
-    return this.newestVerified !== undefined && isFromFuture(this.newestVerified.at, this.host.clock.now().getTime());
+    return (
+      this.newestVerified !== undefined &&
+      isFromFuture(this.newestVerified.at, this.host.clock.now().getTime())
+    );
   }
 
   private async prune(policy: SnapshotPolicy): Promise<void> {
@@ -306,7 +317,8 @@ export class SnapshotSchedule {
     const stored = await this.stored();
     this.supersededBytes = supersededSnapshots(stored).reduce((sum, { bytes }) => sum + bytes, 0);
     this.newestVerified = stored.findLast(
-      ({ origin, verified, at }) => origin === 'scheduled' && verified !== null && !this.history.isDiscarded(at),
+      ({ origin, verified, at }) =>
+        origin === 'scheduled' && verified !== null && !this.history.isDiscarded(at),
     );
     return stored;
   }

@@ -59,7 +59,10 @@ export class Snapshots {
     const { uploadDir, testRestoreDir } = await this.store();
     // The task can delete a file while it is being measured.
     const measure = (path: string) => this.host.files.usedBytes(path).catch(() => 0);
-    return { task: this.task.current ?? null, writtenBytes: (await measure(uploadDir)) + (await measure(testRestoreDir)) };
+    return {
+      task: this.task.current ?? null,
+      writtenBytes: (await measure(uploadDir)) + (await measure(testRestoreDir)),
+    };
   }
 
   async beginUpload(file: AnnouncedFile): Promise<{ received: number }> {

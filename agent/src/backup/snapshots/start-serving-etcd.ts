@@ -11,8 +11,6 @@ import {
   type TemporaryEtcdOptions,
 } from './temporary-etcd.js';
 
-/** Startup timeout, long enough to load an 8 GB database from a slow disk. */
-const startMsMax = 5 * 60_000;
 const pollMs = 50;
 /** Maximum number of start attempts. Retries are needed because another program can take a port before etcd binds it. */
 const startsMax = 3;
@@ -30,7 +28,7 @@ export async function startServingEtcd(
     const etcd = await startTemporaryEtcd(place);
     let end: string | undefined;
     try {
-      end = await waitUntilServing(host, etcd, credentials);
+      end = await etcd.whileProgressing(waitUntilServing(host, etcd, credentials));
     } catch (error) {
       await etcd.kill();
       throw error;
@@ -57,9 +55,9 @@ async function waitUntilServing(
     const { serves, end } = await observeUntil(
       async () => ({ end: etcd.exitReason(), serves: await answersReads(admin) }),
       (etcdNow) => etcdNow.serves || etcdNow.end !== undefined,
-      { clock, everyMs: pollMs, untilMs: clock.monotonicMs() + startMsMax },
+      { clock, everyMs: pollMs, untilMs: clock.monotonicMs() + etcd.stepMsMax },
     );
-    return serves ? undefined : (end ?? `no response within ${timeText(startMsMax)}`);
+    return serves ? undefined : (end ?? `no response within ${timeText(etcd.stepMsMax)}`);
   } finally {
     admin.close();
   }

@@ -5,6 +5,7 @@
  */
 
 import { join } from 'node:path';
+import { workMsMax } from '@etcd-agent/etcd';
 import {
   createAuthority,
   createRequest,
@@ -19,10 +20,13 @@ import {
   type Files,
   freeLoopbackPorts,
   type Launcher,
+  linuxFiles,
   type ProgramResult,
   runTemporary,
+  StallWatch,
   type WriteOptions,
 } from '@etcd-agent/platform';
+import { timeText } from '@etcd-agent/protocol';
 import { etcdEnvironment } from '../../member/binary/etcd-program.js';
 import { isCausedByData } from './plan/exit-cause.js';
 
@@ -95,6 +99,10 @@ export interface TemporaryEtcd {
   readonly exitReason: () => string | undefined;
   /** Whether etcd exited because of its data, as opposed to being killed or never being started. */
   readonly hasRejectedData: () => boolean;
+  /** The last resort for one step, based on the size of the data at the start. */
+  readonly stepMsMax: number;
+  /** Waits for `work`, and kills etcd if that makes no progress meanwhile. `exitReason` then says so. */
+  whileProgressing<T>(work: Promise<T>): Promise<T>;
   /** Waits until etcd has exited. Rejects if the files that it left are unsafe to use. */
   kill(): Promise<void>;
 }
@@ -113,6 +121,8 @@ export async function startTemporaryEtcd(options: TemporaryEtcdOptions): Promise
   const [client, peer] = (await freeLoopbackPorts(2)) as [number, number];
   const endpoint = `https://127.0.0.1:${client}`;
   const peerURL = `https://127.0.0.1:${peer}`;
+  const stepMsMax = workMsMax(await linuxFiles.usedBytes(temporaryDataDir(options.directory)));
+  const watch = new StallWatch();
   const stopping = new AbortController();
   const run = runTemporary(options.launcher, {
     binary: options.etcd,
@@ -120,13 +130,14 @@ export async function startTemporaryEtcd(options: TemporaryEtcdOptions): Promise
     args: ({ directory }) => argumentsOf({ ...options, directory }, endpoint, peerURL),
     environment: etcdEnvironment,
     timeoutMs: lifetimeMsMax,
+    watch,
     signal: stopping.signal,
   });
   let exitReason: string | undefined;
   let hasRejectedData = false;
   run.then(
     (result) => {
-      exitReason = describeExit(result);
+      exitReason ??= describeExit(result);
       hasRejectedData = isCausedByData(result);
     },
     (error: Error) => {
@@ -138,6 +149,12 @@ export async function startTemporaryEtcd(options: TemporaryEtcdOptions): Promise
     peerURL,
     exitReason: () => exitReason,
     hasRejectedData: () => hasRejectedData,
+    stepMsMax,
+    whileProgressing: (work) =>
+      watch.during(work, () => {
+        exitReason ??= `it made no progress for ${timeText(watch.stallMs)}`;
+        stopping.abort();
+      }),
     async kill() {
       stopping.abort();
       await run;

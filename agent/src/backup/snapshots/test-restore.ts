@@ -23,7 +23,6 @@ import {
   temporaryDataDir,
 } from './temporary-etcd.js';
 
-const callMsMax = 30_000;
 const pollMs = 50;
 /**
  * Database quota for the temporary etcd. It is far above the recommended 8 GiB maximum, so that no snapshot triggers a
@@ -79,15 +78,17 @@ export async function testRestore(
     const place = { launcher, etcd: program.etcd.path, name, directory, quotaBytes };
     etcd = await startServingEtcd(host, place, credentials);
     return {
-      ...(await readContent(etcd, credentials)),
+      ...(await etcd.whileProgressing(readContent(etcd, credentials))),
       etcdMinor: minorOf(program.etcd.version),
       tookMs: Math.round(clock.monotonicMs() - began),
     };
   } catch (error) {
+    const exitReason = etcd?.exitReason();
     await etcd?.kill();
     if (etcd?.hasRejectedData())
       throw new Fault('refused', `${program.etcd.path} failed to read this data: ${etcd.exitReason()}`);
-    throw error;
+    if (exitReason === undefined) throw error;
+    throw new Fault('failed', `the temporary etcd stopped: ${exitReason}`, undefined, { cause: error });
   } finally {
     await etcd?.kill();
     await files
@@ -111,10 +112,10 @@ export async function removeTestRestores(
 }
 
 async function readContent(
-  { endpoint }: TemporaryEtcd,
+  { endpoint, stepMsMax }: TemporaryEtcd,
   credentials: TemporaryCredentials,
 ): Promise<Omit<SnapshotContent, 'etcdMinor' | 'tookMs'>> {
-  const connection = { endpoint, ...credentials, deadlineMs: callMsMax };
+  const connection = { endpoint, ...credentials, deadlineMs: stepMsMax };
   const [admin, reader] = await Promise.all([
     connectEtcd(connection),
     connectSnapshots(connection, grpcStream),

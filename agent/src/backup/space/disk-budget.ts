@@ -1,5 +1,5 @@
 /** Applies `planDisk` to each file system. The snapshot schedule calls it, even if the topology has no snapshots. */
-import { isEtcdRunning } from '../../heal/plan/conditions.js';
+
 import {
   archiveFloorBytes,
   type DiskBudgetView,
@@ -12,6 +12,7 @@ import {
 } from '@etcd-agent/protocol';
 import type { Assessment } from '../../heal/assessment.js';
 import type { Healer } from '../../heal/healer.js';
+import { isEtcdRunning } from '../../heal/plan/conditions.js';
 import { isAnyDefragmenting } from '../../heal/plan/maintenance/maintenance-scope.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { findQuarantines } from '../disk-report/disk-report.js';
@@ -45,15 +46,22 @@ export class DiskBudget implements SpaceBudget {
     if (spec === undefined) return { shortRetention: null, kept: [] };
     const ofRepairs = await quarantineItems(this.host, spec);
     const running = (await this.host.heal.journal())?.quarantines ?? [];
-    const kept = (await findQuarantines(this.host, spec)).flatMap(({ path, bytes }): DiskBudgetView['kept'] => {
-      const retention = running.includes(path) ? 'protected' : ofRepairs.find((item) => item.path === path)?.retention;
-      if (retention === undefined) return [{ path, bytes, reason: 'operator' }];
-      return retention === 'protected' ? [{ path, bytes, reason: 'latestRepair' }] : [];
-    });
+    const kept = (await findQuarantines(this.host, spec)).flatMap(
+      ({ path, bytes }): DiskBudgetView['kept'] => {
+        const retention = running.includes(path)
+          ? 'protected'
+          : ofRepairs.find((item) => item.path === path)?.retention;
+        if (retention === undefined) return [{ path, bytes, reason: 'operator' }];
+        return retention === 'protected' ? [{ path, bytes, reason: 'latestRepair' }] : [];
+      },
+    );
     return { shortRetention: this.shortRetention, kept };
   }
 
-  async enforce(stored: readonly StoredSnapshot[], moment: 'idle' | 'beforeSnapshot' | 'afterSnapshot'): Promise<void> {
+  async enforce(
+    stored: readonly StoredSnapshot[],
+    moment: 'idle' | 'beforeSnapshot' | 'afterSnapshot',
+  ): Promise<void> {
     const assessment = this.healer.lastAssessment();
     if (assessment === undefined || this.isReserveInUse(assessment)) return;
     const { spec, observed } = assessment;
@@ -62,7 +70,8 @@ export class DiskBudget implements SpaceBudget {
     const isRecent = atMs - planned.atMs < intervalMs && spec.generation === planned.generation;
     if (moment === 'idle' && isRecent && planned.dbSizeBytes > 0) return;
     // A member that has lost its data needs space for the leader's.
-    const leaderBytes = observed.cluster.kind === 'known' ? observed.cluster.leaderDbBytes : planned.dbSizeBytes;
+    const leaderBytes =
+      observed.cluster.kind === 'known' ? observed.cluster.leaderDbBytes : planned.dbSizeBytes;
     const dbSizeBytes = observed.own.kind === 'answers' ? observed.own.dbSizeBytes : leaderBytes;
     this.planned = { atMs, generation: spec.generation, dbSizeBytes };
     try {
@@ -74,11 +83,18 @@ export class DiskBudget implements SpaceBudget {
 
   /** Space that is taken only for a while must not cost any history. */
   private isReserveInUse({ spec, observed }: Assessment): boolean {
-    const isCopying = (isEtcdRunning(observed) && observed.data.busy !== '') || observed.journal?.joining === true || isAnyDefragmenting(observed);
+    const isCopying =
+      (isEtcdRunning(observed) && observed.data.busy !== '') ||
+      observed.journal?.joining === true ||
+      isAnyDefragmenting(observed);
     return isCopying || spec.hold !== undefined || this.snapshots.task.current !== undefined;
   }
 
-  private async plan(spec: MemberSpec, stored: readonly StoredSnapshot[], isSnapshotStarting: boolean): Promise<StoredItem[]> {
+  private async plan(
+    spec: MemberSpec,
+    stored: readonly StoredSnapshot[],
+    isSnapshotStarting: boolean,
+  ): Promise<StoredItem[]> {
     const { files, clock } = this.host;
     const { dbSizeBytes } = this.planned;
     const { snapshots: policy, etcd } = spec;
@@ -86,8 +102,8 @@ export class DiskBudget implements SpaceBudget {
     const dataDevice = await deviceOf(files, etcd.dataDir);
     const isShared = dataDevice === (await deviceOf(files, store.directory));
     const quarantines: StoredItem[] = [];
+    // Deleting a WAL on a separate disk frees nothing here.
     for (const item of await quarantineItems(this.host, spec))
-      // Deleting a WAL on a separate disk frees nothing here.
       if ((await deviceOf(files, item.path)) === dataDevice) quarantines.push(item);
       else if (item.retention === 'expired') quarantines.push({ ...item, bytes: 0 });
 
@@ -99,10 +115,18 @@ export class DiskBudget implements SpaceBudget {
       isSnapshotStarting,
     };
     const freeBytes = await files.freeBytes(store.directory);
-    const scheduled = stored.filter(({ name, origin }) => origin === 'scheduled' && name.startsWith(`${spec.cluster.name}-`));
-    const snapshots = snapshotItems(store, scheduled, policy?.everyMs ?? Number.POSITIVE_INFINITY, clock.now().getTime());
+    const scheduled = stored.filter(
+      ({ name, origin }) => origin === 'scheduled' && name.startsWith(`${spec.cluster.name}-`),
+    );
+    const snapshots = snapshotItems(
+      store,
+      scheduled,
+      policy?.everyMs ?? Number.POSITIVE_INFINITY,
+      clock.now().getTime(),
+    );
     const others = [...(await this.temporaryFiles.list(store, stored)), ...(isShared ? quarantines : [])];
-    const isShort = freeBytes < Math.max(needs.etcdBytes, needs.snapshotBytes, needs.archiveBytes + headroomBytes);
+    const isShort =
+      freeBytes < Math.max(needs.etcdBytes, needs.snapshotBytes, needs.archiveBytes + headroomBytes);
     const logs = isShort ? await logItems(this.host, store, snapshots, historyOf(spec.cluster)) : [];
     const plan = planDisk(freeBytes, [...snapshots, ...logs, ...others], needs);
     this.reclaimableBytes = plan.reclaimableBytes;
@@ -129,7 +153,11 @@ export class DiskBudget implements SpaceBudget {
         await (kind === 'log' ? this.archiver.whileStopped(remove) : remove());
         const what = kind === 'log' ? `the oldest part of ${path}` : path;
         const reason = retention === 'expired' ? 'it has expired' : 'disk space is low';
-        await this.healer.events.record('done', 'diskBudget', `deleted ${what} (${sizeText(bytes)}), because ${reason}`);
+        await this.healer.events.record(
+          'done',
+          'diskBudget',
+          `deleted ${what} (${sizeText(bytes)}), because ${reason}`,
+        );
       }
     });
   }

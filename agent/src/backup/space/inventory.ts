@@ -59,13 +59,16 @@ export async function logItems(
     // The archive resumes after its last segment.
     if (history === currentHistory) segments.pop();
     for (const [at, base] of [undefined, ...own].entries()) {
-      const names = segments.filter(({ last }) => last > (base?.index ?? 0) && last <= (own[at]?.index ?? last));
+      const names = segments.filter(
+        ({ last }) => last > (base?.index ?? 0) && last <= (own[at]?.index ?? last),
+      );
       if (names.length === 0) continue;
       const paths = names.map((name) => segmentPath(store.logDir, history, name));
       let bytes = 0;
       for (const path of paths) bytes += await fileBytes(files, path);
       const snapshot = snapshots.find(({ path }) => path === base?.file);
-      const isNewest = snapshot?.retention === 'protected' || (history === currentHistory && at === own.length);
+      const isNewest =
+        snapshot?.retention === 'protected' || (history === currentHistory && at === own.length);
       items.push({
         kind: 'log',
         path: join(store.logDir, history),
@@ -107,7 +110,8 @@ export class TemporaryFiles {
       .map((each) => ({ path: store.pathOf(each), bytes: each.bytes, remove: () => store.remove(each) }));
     for (const name of await namesIn(store.uploadDir, files)) {
       const path = join(store.uploadDir, name);
-      if (name.endsWith('.part')) found.push({ path, bytes: await fileBytes(files, path), remove: () => files.remove(path) });
+      if (name.endsWith('.part'))
+        found.push({ path, bytes: await fileBytes(files, path), remove: () => files.remove(path) });
     }
     const previous = this.firstSeenMs;
     this.firstSeenMs = new Map();

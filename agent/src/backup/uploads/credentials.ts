@@ -22,7 +22,7 @@ interface Program {
 }
 
 /** A worker's configuration. The link's schema has no `program`, so a coordinator cannot supply one. */
-export type WorkerConfig = UploadConfig & { readonly program: Program | undefined };
+export type WorkerConfig = UploadConfig & { readonly program?: Program | undefined };
 
 export function workerConfig(host: Host, config: UploadConfig): WorkerConfig {
   return { ...config, program: programOf(host) };
@@ -66,9 +66,19 @@ function openProcess(program: Program, proxyAuth?: string): CredentialProcess {
     await file.save(renewal);
   };
   const cache = { read: () => file.read(), save };
-  return new CredentialProcess({ command: program.command, proxyAuth, run: runProgram, nowMs: Date.now, cache });
+  return new CredentialProcess({
+    command: program.command,
+    proxyAuth,
+    run: runProgram,
+    nowMs: Date.now,
+    cache,
+  });
 }
 
 function cacheOf({ cacheFile }: Program): StateFile<Renewal> {
-  return new StateFile(linuxFiles, cacheFile, { schema: renewalSchema, onDamage: 'absent', onReadError: 'absent' });
+  return new StateFile(linuxFiles, cacheFile, {
+    schema: renewalSchema,
+    onDamage: 'absent',
+    onReadError: 'absent',
+  });
 }

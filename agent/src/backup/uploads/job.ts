@@ -1,13 +1,10 @@
 /** Runs upload jobs in a worker process, so that neither encryption nor an unresponsive bucket can delay the agent. */
-import type { WorkerConfig } from './credentials.js';
+
 import { describeResult } from '@etcd-agent/platform';
-import {
-  destinationCheckSchema,
-  uploadedSnapshotSchema,
-  uploadProblemSchema,
-} from '@etcd-agent/protocol';
+import { destinationCheckSchema, uploadedSnapshotSchema, uploadProblemSchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import { runInWorker } from '../../host/worker-process.js';
+import type { WorkerConfig } from './credentials.js';
 
 /** The worker's own request timeouts normally expire long before these limits. */
 const jobMsMax = { check: 90_000, upload: 30 * 60_000, prune: 30 * 60_000 } as const;

@@ -3,7 +3,6 @@
  * shares no lock with healing or the snapshot schedule, and all network traffic is in a worker process.
  */
 
-import { readRenewalFailure, renewCredentials, workerConfig } from './credentials.js';
 import { createHash } from 'node:crypto';
 import {
   Fault,
@@ -19,6 +18,7 @@ import {
 import { Loop } from '../../host/loop.js';
 import { Mutex } from '../../host/mutex.js';
 import type { EventLog } from '../../host/state/events.js';
+import { readRenewalFailure, renewCredentials, workerConfig } from './credentials.js';
 import type { QueuedSnapshot, RunJob, Sender } from './job.js';
 import { destinationOf, type Progress, type UploadHost, UploadStore } from './upload-store.js';
 
@@ -108,7 +108,8 @@ export class Uploader {
     const config = await this.store.config();
     if (config === undefined) return { config: null, newest: null, failure: null };
     const { newest, failure } = progressAt(config, await this.store.progress());
-    const isCurrent = (at: string) => !this.parts.isDiscarded(at) && !isFromFuture(at, this.host.clock.now().getTime());
+    const isCurrent = (at: string) =>
+      !this.parts.isDiscarded(at) && !isFromFuture(at, this.host.clock.now().getTime());
     return {
       config: { sha256: digestOf(config), settings: config.settings },
       newest: newest !== null && isCurrent(newest.takenAt) ? newest : null,

@@ -123,14 +123,18 @@ async function pruneBucket(
 }
 
 /** Deletes page by page, so an interrupted run leaves less for the next one. */
-export async function pruneLog(bucket: Pick<Bucket, 'pages' | 'delete'>, prefix: string, last: number): Promise<void> {
+export async function pruneLog(
+  bucket: Pick<Bucket, 'pages' | 'delete'>,
+  prefix: string,
+  last: number,
+): Promise<void> {
   const lastOf = (key: string) => parseSegmentName(key.slice(prefix.length), '.age')?.last ?? Number.NaN;
   for await (const objects of bucket.pages(prefix)) {
-  const obsolete = objects.filter(({ key }) => lastOf(key) <= last);
-  for (let at = 0; at < obsolete.length; at += concurrentRequests)
-    await Promise.all(obsolete.slice(at, at + concurrentRequests).map(({ key }) => bucket.delete(key)));
- if (objects.some(({ key }) => lastOf(key) > last)) return;
-}
+    const obsolete = objects.filter(({ key }) => lastOf(key) <= last);
+    for (let at = 0; at < obsolete.length; at += concurrentRequests)
+      await Promise.all(obsolete.slice(at, at + concurrentRequests).map(({ key }) => bucket.delete(key)));
+    if (objects.some(({ key }) => lastOf(key) > last)) return;
+  }
 }
 
 async function positionOf(

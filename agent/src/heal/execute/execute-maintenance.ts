@@ -3,7 +3,6 @@
  * the watchdog sees its heartbeat, and repairs can start. Each step records its own `done` or `failed` event.
  */
 import {
-  compactMsMax,
   defragMsMax,
   type EtcdAdmin,
   type EtcdConnection,
@@ -11,6 +10,7 @@ import {
   isPauseNoticeable,
   type MemberId,
   onlineDefragRisks,
+  workMsMax,
 } from '@etcd-agent/etcd';
 import { type Evidence, sizeText, stepMessage, timeText } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
@@ -49,7 +49,7 @@ export async function compact(act: HealStepContext, revision: string): Promise<v
     let failed = true;
     try {
       const text = await withClient(host, connection, (client) =>
-        client.compact(revision, compactMsMax),
+        client.compact(revision, workMsMax(own.fileBytes ?? 0)),
       ).then(
         () => `discarded the history before revision ${revision}`,
         (error: unknown) => {

@@ -2,6 +2,7 @@
  * Collects the state of the cluster and the local host for the healing planner. Also keeps an in-memory history to
  * measure how long each condition has lasted. It is safe to lose this history when the agent restarts.
  */
+
 import { type QuorumTrack, trackQuorum } from '@etcd-agent/etcd';
 import type { ServiceState } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
@@ -50,6 +51,7 @@ import {
   snapshotContainsOwnName,
 } from './local/local-facts.js';
 import { ServiceHistory } from './local/service-history.js';
+import { SilentWork, silentWorkText } from './local/silent-work.js';
 import { MaintenanceState } from './maintenance-state.js';
 import { RepairProgress } from './repair-progress.js';
 import { TransferHistory } from './transfer-history.js';
@@ -90,6 +92,7 @@ export class Observer {
   private readonly alarms = new AlarmReader();
   private readonly access = new AccessReader();
   private readonly progress: RepairProgress;
+  private readonly silentWork: SilentWork;
   private readonly version: ServedVersion;
   private startedMs: number;
   private quorum: QuorumTrack | undefined;
@@ -117,6 +120,7 @@ export class Observer {
     this.service = new ServiceHistory(host);
     this.log = new LogCheck(host, followedLog, observationHistory);
     this.progress = new RepairProgress(host);
+    this.silentWork = new SilentWork(host);
     this.version = new ServedVersion(host);
     this.startedMs = host.clock.monotonicMs();
   }
@@ -310,7 +314,7 @@ export class Observer {
       data: {
         ...data,
         begun: data.begunHere || isListed,
-        ...(await this.explainData(spec, own, journal?.joining === true)),
+        ...(await this.explainData(spec, own, journal?.joining === true, pidOf(state))),
       },
       disk: this.log.facts(data.wal.kind === 'present' ? data.wal.memberId : me.memberId, observation, nowMs),
       files: files.files,
@@ -360,7 +364,10 @@ export class Observer {
     spec: MemberSpec,
     own: OwnEtcd,
     isJoining: boolean,
+    pid: number | undefined,
   ): Promise<Pick<DataFacts, 'busy' | 'nameCame'>> {
+    const silentPid = own.kind === 'silent' ? pid : undefined;
+    const isWorking = await this.silentWork.isProgressing(silentPid, spec.etcd.dataDir, spec.healing.hangMs);
     if (own.kind !== 'silent') return { busy: '', nameCame: false };
     // Check for operator-initiated maintenance first. Looking for etcd's temporary file is less reliable, because the
     // file no longer exists in the last phase of defragmentation.
@@ -368,7 +375,9 @@ export class Observer {
       this.maintenance.runningStep() === 'defragment' ? 'automatic defragmentation' : undefined;
     const announced = this.work !== undefined && this.nowMs < this.work.untilMs ? this.work.what : automatic;
     return {
-      busy: announced ?? (await findTempDatabaseFile(this.host, spec.etcd.dataDir)),
+      busy:
+        announced ??
+        ((await findTempDatabaseFile(this.host, spec.etcd.dataDir)) || (isWorking ? silentWorkText : '')),
       nameCame: isJoining && (await snapshotContainsOwnName(this.host, spec)),
     };
   }
@@ -445,7 +454,9 @@ function addressFacts(
 
 /** A member that is joining, being defragmented or receiving a snapshot is not judged by its latency. */
 function isExpectedToLag({ journal, own, data }: Pick<ObservedState, 'journal' | 'own' | 'data'>): boolean {
-  return journal?.joining === true || data.busy !== '' || (own.kind === 'answers' && own.isLearner);
+  // An overloaded etcd also works without responding, and must still be reported as slow.
+  const isCopying = data.busy !== '' && data.busy !== silentWorkText;
+  return journal?.joining === true || isCopying || (own.kind === 'answers' && own.isLearner);
 }
 
 function ownObservation({ node: name }: MemberSpec, { endpoints }: Observation) {

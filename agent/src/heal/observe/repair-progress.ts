@@ -1,6 +1,8 @@
 /** Measures how long the current repair has gone without progress. */
+
 import type { AgentHost } from '../../host/agent-host.js';
 import type { ObservedState } from '../plan/observed-state.js';
+import { silentWorkText } from './local/silent-work.js';
 
 export class RepairProgress {
   private last = { mark: '', atMs: 0 };
@@ -8,11 +10,12 @@ export class RepairProgress {
   constructor(private readonly host: Pick<AgentHost, 'files'>) {}
 
   async stalledMs(
-    { journal, own }: Pick<ObservedState, 'journal' | 'own'>,
+    { journal, own, data }: Pick<ObservedState, 'journal' | 'own' | 'data'>,
     dataDir: string,
     nowMs: number,
   ): Promise<number> {
     if (journal === undefined) return 0;
+    if (data.busy === silentWorkText) this.restart(nowMs);
     // While etcd is receiving a snapshot, the only sign of progress is that the data directory grows.
     const bytes = journal.joining ? await this.host.files.usedBytes(dataDir).catch(() => 0) : 0;
     const applied = own.kind === 'answers' ? own.appliedIndex : '';

@@ -99,10 +99,17 @@ export function botAnswer(
     .replace(/, hint: .*/s, '')
     .replace(/[\p{C}\s]+/gu, ' ')
     .slice(0, reasonLengthMax);
-  return { ...classify(bot, answer.code, reason), message: `${bot.name} answered error ${answer.code}: ${reason}` };
+  return {
+    ...classify(bot, answer.code, reason),
+    message: `${bot.name} answered error ${answer.code}: ${reason}`,
+  };
 }
 
-function classify({ throttled, rejected, signs }: ChatBot, code: number, reason: string): Omit<DeliveryProblem, 'message'> {
+function classify(
+  { throttled, rejected, signs }: ChatBot,
+  code: number,
+  reason: string,
+): Omit<DeliveryProblem, 'message'> {
   // Feishu uses code 9499 both for throttling and for a malformed request.
   if (throttled.includes(code) || /too many request/i.test(reason))
     return { kind: 'rateLimited', likelyCause: 'The bot has received too many messages.' };

@@ -1,21 +1,30 @@
 /** RPC handlers for the snapshots stored on this host, and for their upload to S3-compatible storage. */
-import { readCapacity } from '../../backup/space/file-systems.js';
-import { workerConfig } from '../../backup/uploads/credentials.js';
+
 import { type AgentMethods, Fault, type Handlers } from '@etcd-agent/protocol';
 import { refuseDuringOperation } from '../../backup/restore/operation-spec.js';
 import { snapshotMember } from '../../backup/snapshots/snapshot-quarantine.js';
+import { readCapacity } from '../../backup/space/file-systems.js';
+import { workerConfig } from '../../backup/uploads/credentials.js';
 import { runJob } from '../../backup/uploads/job.js';
 import { resolveEtcdChoice } from '../../member/install/use-etcd.js';
 import { type CallContext, onDisconnect } from '../call-context.js';
 
-type SnapshotMethods = Pick<AgentMethods, Extract<keyof AgentMethods, `${'snapshot' | 's3'}.${string}`> | 'disk.budget' | 'disk.capacity'>;
+type SnapshotMethods = Pick<
+  AgentMethods,
+  Extract<keyof AgentMethods, `${'snapshot' | 's3'}.${string}`> | 'disk.budget' | 'disk.capacity'
+>;
 
 export const snapshotHandlers: Handlers<SnapshotMethods, CallContext> = {
   async 'snapshot.list'(_params, { snapshots, schedule }) {
-    return { ...(await snapshots.list()), snapshots: await schedule.stored(), schedule: await schedule.view() };
+    return {
+      ...(await snapshots.list()),
+      snapshots: await schedule.stored(),
+      schedule: await schedule.view(),
+    };
   },
   'disk.budget': (_params, { budget }) => budget.view(),
-  'disk.capacity': ({ dataDir, snapshotDir }, { host }) => readCapacity(host.files, dataDir, snapshotDir ?? host.paths.snapshotsDir),
+  'disk.capacity': ({ dataDir, snapshotDir }, { host }) =>
+    readCapacity(host.files, dataDir, snapshotDir ?? host.paths.snapshotsDir),
   'snapshot.progress': (_params, { snapshots }) => snapshots.progress(),
   'snapshot.begin': (file, { snapshots }) => snapshots.beginUpload(file),
   'snapshot.piece': (piece, { snapshots }) => snapshots.receivePiece(piece),
@@ -41,7 +50,10 @@ export const snapshotHandlers: Handlers<SnapshotMethods, CallContext> = {
 
   's3.check'({ config, log }, context) {
     const { cluster, node } = context.identity;
-    return runJob({ kind: 'check', config: workerConfig(context.host, config), log, cluster, node }, onDisconnect(context));
+    return runJob(
+      { kind: 'check', config: workerConfig(context.host, config), log, cluster, node },
+      onDisconnect(context),
+    );
   },
   async 's3.configure'({ config }, { uploader }) {
     await uploader.configure(config);

@@ -1,6 +1,5 @@
 /** Formats cluster status as a structured document or a one-page summary. */
 
-import { quarantineLines, retentionLines } from '../../cluster/status/backups/disk-budgets.js';
 import { type HealStatus, sizeText, slownessText } from '@etcd-agent/protocol';
 import { adviceOn, stepsOf } from '../../base/advice/advice.js';
 import { coordinator, storedCommand } from '../../base/advice/coordinator.js';
@@ -14,6 +13,7 @@ import { runningVersions } from '../../cluster/agents/plan/versions.js';
 import { isPending, isUpgrade, pendingText } from '../../cluster/specs/plan/pending.js';
 import { alarmNotes } from '../../cluster/status/alarms.js';
 import { archiveAdvice, archiveLines, archiveProblems } from '../../cluster/status/backups/archived-log.js';
+import { quarantineLines, retentionLines } from '../../cluster/status/backups/disk-budgets.js';
 import { scheduledLines } from '../../cluster/status/backups/scheduled-snapshots.js';
 import { uploadLines } from '../../cluster/status/backups/uploaded-snapshots.js';
 import type { ClusterStatus } from '../../cluster/status/cluster-status.js';

@@ -1,9 +1,7 @@
-import { Fault } from '@etcd-agent/protocol';
+import { Fault, limits } from '@etcd-agent/protocol';
 import { system } from '../../base/system.js';
 import type { NodeLink } from './dial-node.js';
 
-/** Long enough for the agent to take and test a snapshot of 8 GiB on a slow disk. */
-const busyMsMax = 30 * 60_000;
 const busyPollMs = 500;
 
 /**
@@ -12,7 +10,7 @@ const busyPollMs = 500;
  */
 export function waitingWhileBusy(link: NodeLink): NodeLink {
   const call: NodeLink['call'] = async (...args) => {
-    const untilMs = system.clock.monotonicMs() + busyMsMax;
+    const untilMs = system.clock.monotonicMs() + limits.dataRequestMsMax;
     for (;;) {
       try {
         return await link.call(...args);

@@ -1,5 +1,5 @@
 /** Verifies a set of etcd members: waits until they are healthy, tests writes and compares their data. */
-import { type connectReader, type EtcdAdmin, EtcdError, hashAt } from '@etcd-agent/etcd';
+import { type connectReader, type EtcdAdmin, EtcdError, hashAt, workMsFor } from '@etcd-agent/etcd';
 import { type Clock, observeUntil, openGrpc } from '@etcd-agent/platform';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { Failure } from '../../base/failure.js';
@@ -9,8 +9,8 @@ import { hashDifferences, isKnown, type MemberHash } from './plan/hash-differenc
 import { type AdminCredentials, type ClusterView, viewClusterWithClients } from './probe-members.js';
 
 const callMsMax = 10_000;
-/** Timeout for a HashKV request, which can be slow because etcd reads every key. */
-const hashMsMax = 120_000;
+/** Timeout for a HashKV request, before the time for the database's size. */
+const hashMsMin = 120_000;
 /** Delay between retries while waiting for a member to become healthy. */
 const retryMs = 50;
 
@@ -127,8 +127,11 @@ export class Members {
   hashAt(revision: bigint): Promise<MemberHash[]> {
     return Promise.all(
       this.endpoints.map(async ({ node }) => {
-        const connection = this.connectionTo(node, hashMsMax);
         try {
+          const { dbSizeBytes } = await this.readCurrent(this.connectionTo(node, hashMsMin), (reader) =>
+            reader.status(),
+          );
+          const connection = this.connectionTo(node, hashMsMin + workMsFor(dbSizeBytes));
           return {
             node,
             ...(await this.readCurrent(connection, (reader) => hashAt(reader, String(revision)))),

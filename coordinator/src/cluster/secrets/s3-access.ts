@@ -1,7 +1,5 @@
 /** Reads the files that `snapshots.s3` names. */
 import { stat } from 'node:fs/promises';
-import { runProgram } from '@etcd-agent/platform';
-import { shellWord } from '../../base/advice/shell-word.js';
 import {
   CredentialProcess,
   type Credentials,
@@ -10,7 +8,9 @@ import {
   isOffsiteError,
   parseCredentials,
 } from '@etcd-agent/offsite/formats';
+import { runProgram } from '@etcd-agent/platform';
 import type { S3Settings, UploadConfig } from '@etcd-agent/protocol';
+import { shellWord } from '../../base/advice/shell-word.js';
 import { Failure } from '../../base/failure.js';
 import { readCaFile, readSmallFile } from './named-files.js';
 

@@ -1,5 +1,5 @@
 /** Computes the cluster status independently of the output format. This module has no side effects. */
-import type { DiskBudgetRow } from './backups/disk-budgets.js';
+
 import { type EtcdErrorKind, effectiveQuota, type Member } from '@etcd-agent/etcd';
 import type { HealStatus, Waiting } from '@etcd-agent/protocol';
 import type { ExitName } from '../../base/failure.js';
@@ -10,6 +10,7 @@ import { findMemberEntry } from '../members/plan/member-states.js';
 import { contactsOf } from '../members/probe-members.js';
 import { type AlarmRow, alarmRows } from './alarms.js';
 import { type ArchivedLog, archivedLog } from './backups/archived-log.js';
+import type { DiskBudgetRow } from './backups/disk-budgets.js';
 import { missedRestore, scheduledSnapshots } from './backups/scheduled-snapshots.js';
 import { type UploadedSnapshots, uploadedSnapshots } from './backups/uploaded-snapshots.js';
 import type { AgentRow, RewrittenFileRow, StatusFacts } from './gather.js';

@@ -1,5 +1,5 @@
 /** Collects raw status data about the members, agents and certificates without interpreting it. */
-import type { DiskBudgetRow } from './backups/disk-budgets.js';
+
 import { certificateSha256, splitCertificates } from '@etcd-agent/pki';
 import type {
   ArchiveStatus,
@@ -33,6 +33,7 @@ import { findMemberEntry } from '../members/plan/member-states.js';
 import { type ClusterView, viewCluster } from '../members/probe-members.js';
 import { wantedNodes } from '../record/finished-record.js';
 import { type Cluster, readClusterRecord } from '../record/open-cluster.js';
+import type { DiskBudgetRow } from './backups/disk-budgets.js';
 import { agentUploads, scheduleHistory, uploadFacts } from './backups/gather-uploads.js';
 import type { ScheduleHistory } from './backups/scheduled-snapshots.js';
 import type { AgentUploads, UploadFacts } from './backups/uploaded-snapshots.js';
@@ -243,19 +244,20 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
       try {
         const spec = link.hello.generation === generation ? null : (await link.call('spec.get', {})).spec;
         if (spec !== null) (spec.generation > generation ? newerSpecs : olderSpecs).push(spec);
-        const [snapshot, view, status, latency, changed, uploaded, webhook, archived, budget] = await Promise.all([
-          // `viewMembers` queries etcd, so the agent need not open a connection to it.
-          link.call('node.observe', { etcd: 'leave' }),
-          // These calls are best effort. If they fail, the node still appears in the status output.
-          link.call('peer.view', {}).catch(() => undefined),
-          link.call('heal.status', {}).catch(() => undefined),
-          askLatency(link),
-          link.call('files.rewritten', {}).catch(() => undefined),
-          s3 && agentUploads(link, s3),
-          topology.webhook && agentWebhook(link),
-          archives && link.call('peer.archive', {}).catch(() => undefined),
- link.call('disk.budget', {}).catch(() => undefined),
-        ]);
+        const [snapshot, view, status, latency, changed, uploaded, webhook, archived, budget] =
+          await Promise.all([
+            // `viewMembers` queries etcd, so the agent need not open a connection to it.
+            link.call('node.observe', { etcd: 'leave' }),
+            // These calls are best effort. If they fail, the node still appears in the status output.
+            link.call('peer.view', {}).catch(() => undefined),
+            link.call('heal.status', {}).catch(() => undefined),
+            askLatency(link),
+            link.call('files.rewritten', {}).catch(() => undefined),
+            s3 && agentUploads(link, s3),
+            topology.webhook && agentWebhook(link),
+            archives && link.call('peer.archive', {}).catch(() => undefined),
+            link.call('disk.budget', {}).catch(() => undefined),
+          ]);
         snapshots.set(name, snapshot);
         if (adopted !== undefined) keyFiles.set(name, await caKeyFilesOn(link));
         if (view !== undefined) views.set(name, view);

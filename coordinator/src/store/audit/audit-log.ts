@@ -141,13 +141,15 @@ export function parseAuditLog(text: string): AuditLog {
 
 function settled(record: AuditRecord, at: number, all: readonly AuditRecord[]): AuditRecord {
   if (record.outcome !== 'unfinished' && record.outcome !== 'failed') return record;
-  const by = all.slice(at + 1).find(
-    ({ action, nodes, outcome: how, before, after }) =>
-      how === 'ok' &&
-      (before?.undoes === record.id ||
-        after?.completes === record.id ||
-        (action === record.action && record.nodes.every((node) => nodes.includes(node)))),
-  );
+  const by = all
+    .slice(at + 1)
+    .find(
+      ({ action, nodes, outcome: how, before, after }) =>
+        how === 'ok' &&
+        (before?.undoes === record.id ||
+          after?.completes === record.id ||
+          (action === record.action && record.nodes.every((node) => nodes.includes(node)))),
+    );
   return by === undefined ? record : { ...record, settledBy: by.id };
 }
 

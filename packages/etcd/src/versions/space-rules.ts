@@ -120,10 +120,17 @@ export function defragMsMax({ fileBytes = 0 }: Sizes): number {
 }
 
 /**
- * Compaction timeout. Compaction can be slow because etcd scans the entire history and pauses between batches to let
- * writes through.
+ * The time that the size of a database can add to loading, hashing, copying or compacting it: ten minutes per GiB. This
+ * is the last resort for work whose progress is not visible, or that loops. Stalled work fails much sooner.
  */
-export const compactMsMax = 10 * 60_000;
+export function workMsFor(bytes: number): number {
+  return Math.ceil((bytes / 1024 ** 3) * 10 * 60_000);
+}
+
+/** The timeout of a compaction or a temporary program. */
+export function workMsMax(bytes: number): number {
+  return 10 * 60_000 + workMsFor(bytes);
+}
 
 /** Maximum number of raft entries by which a member can lag and still count as caught up. */
 const lagMax = 5_000n;

@@ -34,7 +34,9 @@ test('concurrent requests and later processes share one bounded run, until half 
   await Promise.all([source.current(), source.current()]);
   world.exit = printing({ AccessKeyId: 'second' });
   expect(await keyAt(29)).toBe('first');
-  expect(run.mock.calls).toEqual([['/opt/my tool', ['--role=a b', '$HOME'], { timeoutMs: 20_000, maxBytes: 65_536 }]]);
+  expect(run.mock.calls).toEqual([
+    ['/opt/my tool', ['--role=a b', '$HOME'], { timeoutMs: 20_000, maxBytes: 65_536 }],
+  ]);
   expect(await keyAt(30)).toBe('second');
 });
 
@@ -69,12 +71,16 @@ test.for<[Exit, string]>([
   [printing({ Expiration: 'SECRET' }), 'no valid Expiration'],
   [printing({ Expiration: '1970-01-01T01:00:00+01:00' }), 'have expired'],
 ])('unusable output is rejected without being quoted (%#)', async ([exit, reason]) => {
-  const error = await setUp(exit).keyAt(0).catch((thrown) => thrown);
+  const error = await setUp(exit)
+    .keyAt(0)
+    .catch((thrown) => thrown);
   expect(error.message).toContain(reason);
   expect(inspect(error)).not.toContain('SECRET');
 });
 
 test('a credentials file can name a program instead of keys', () => {
   expect(parseCredentials('credential_process = "/a b" "c"', 'f')).toEqual({ command: '"/a b" "c"' });
-  expect(() => parseCredentials('credential_process = "/a b', 'f')).toThrow('invalid value for credential_process');
+  expect(() => parseCredentials('credential_process = "/a b', 'f')).toThrow(
+    'invalid value for credential_process',
+  );
 });

@@ -1,8 +1,8 @@
 /** Gets short-lived credentials from a program that prints AWS's `credential_process` JSON. No error quotes its output. */
 import * as z from 'zod';
+import { commandWords } from './command-words.js';
 import { type Credentials, credentialsSchema } from './credentials.js';
 import { OffsiteError } from './offsite-error.js';
-import { commandWords } from './command-words.js';
 
 const limits = { timeoutMs: 20_000, maxBytes: 64 * 1024 } as const;
 /** Also applies to credentials without an expiration, so that rotated keys are picked up. */
@@ -21,7 +21,9 @@ const outputSchema = z.object({
 export const renewalSchema = z.object({
   command: z.string(),
   attemptedMs: z.number(),
-  issued: z.object({ keys: credentialsSchema, atMs: z.number(), expiresMs: z.number().nullable() }).optional(),
+  issued: z
+    .object({ keys: credentialsSchema, atMs: z.number(), expiresMs: z.number().nullable() })
+    .optional(),
   /** Set if the latest run failed. `sinceMs` is the first of the consecutive failures. */
   failure: z.object({ sinceMs: z.number(), message: z.string() }).optional(),
 });
@@ -144,7 +146,12 @@ function parseOutput(text: string, atMs: number): Issued | string {
   const { data, error } = outputSchema.safeParse(document);
   if (data === undefined) return `printed no valid ${String(error.issues[0]?.path[0] ?? 'JSON object')}`;
   const expiresMs = data.Expiration ? Date.parse(data.Expiration) : null;
-  if (expiresMs !== null && expiresMs <= atMs) return "printed credentials that have expired by this host's clock";
+  if (expiresMs !== null && expiresMs <= atMs)
+    return "printed credentials that have expired by this host's clock";
   const keys = { accessKeyId: data.AccessKeyId, secretAccessKey: data.SecretAccessKey };
-  return { keys: { ...keys, ...(data.SessionToken && { sessionToken: data.SessionToken }) }, atMs, expiresMs };
+  return {
+    keys: { ...keys, ...(data.SessionToken && { sessionToken: data.SessionToken }) },
+    atMs,
+    expiresMs,
+  };
 }

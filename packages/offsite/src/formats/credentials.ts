@@ -1,6 +1,7 @@
 /** Reads the AWS shared credentials format and environment files. Errors name lines and keys, never values. */
-import { commandWords } from './command-words.js';
+
 import * as z from 'zod';
+import { commandWords } from './command-words.js';
 import { OffsiteError } from './offsite-error.js';
 import { trimmedLines } from './text-lines.js';
 
@@ -57,7 +58,9 @@ export function parseCredentials(text: string, fileName: string): CredentialsFil
   );
   const { command, ...given } = Object.fromEntries(fields);
   const result =
-    command && !given.accessKeyId ? programSchema.safeParse({ ...given, command }) : credentialsSchema.safeParse(given);
+    command && !given.accessKeyId
+      ? programSchema.safeParse({ ...given, command })
+      : credentialsSchema.safeParse(given);
   if (result.success) return result.data;
   const key = keys[result.error.issues[0]?.path[0] as keyof typeof keys];
   throw invalid(values?.get(key) ? `has an invalid value for ${key}` : `has no ${key}`);

@@ -1,8 +1,18 @@
 /** Names, schemas and file formats of off-site backups. This entry point does no I/O and loads no cryptography. */
 export { parseIdentities, recipientProblem } from './age-keys.js';
 export { commandWords } from './command-words.js';
-export { CredentialProcess, credentialProcessError, type Renewal, renewalSchema } from './credential-process.js';
-export { type Credentials, type CredentialsFile, credentialsSchema, parseCredentials } from './credentials.js';
+export {
+  CredentialProcess,
+  credentialProcessError,
+  type Renewal,
+  renewalSchema,
+} from './credential-process.js';
+export {
+  type Credentials,
+  type CredentialsFile,
+  credentialsSchema,
+  parseCredentials,
+} from './credentials.js';
 export { type SnapshotDescription, snapshotDescriptionSchema } from './description.js';
 export {
   bucketProblem,

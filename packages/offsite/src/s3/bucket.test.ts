@@ -34,7 +34,11 @@ async function serve(handler: Handler, options: BucketOptions = {}, source?: Cre
   onTestFinished(() => server.close().closeAllConnections());
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const destination = { endpoint, bucket: 'bucket', prefix: '', region: 'us-east-1' };
-  return { requests, endpoint, bucket: new Bucket(destination, source ?? credentials, { attempts: 2, ...options }) };
+  return {
+    requests,
+    endpoint,
+    bucket: new Bucket(destination, source ?? credentials, { attempts: 2, ...options }),
+  };
 }
 
 test('a write signs its checksums and the session token', async () => {
@@ -132,19 +136,33 @@ test('credentials are renewed within an upload, when they age and when the serve
   const run = async () => {
     runs += 1;
     const keys = { Version: 1, AccessKeyId: 'id', SecretAccessKey: 'secret', SessionToken: `token${runs}` };
-    return { kind: 'exited', code: 0, stdout: JSON.stringify({ ...keys, Expiration: new Date(nowMs + 900_000) }) } as const;
+    return {
+      kind: 'exited',
+      code: 0,
+      stdout: JSON.stringify({ ...keys, Expiration: new Date(nowMs + 900_000) }),
+    } as const;
   };
   const respond: Handler = ({ url, headers }, response) => {
-    if (headers['x-amz-security-token'] === 'token2') return response.writeHead(400).end(errorXml('ExpiredToken'));
+    if (headers['x-amz-security-token'] === 'token2')
+      return response.writeHead(400).end(errorXml('ExpiredToken'));
     if (!url!.includes('uploads'))
-      return response.setHeader('etag', '"1"').end('<CompleteMultipartUploadResult></CompleteMultipartUploadResult>');
+      return response
+        .setHeader('etag', '"1"')
+        .end('<CompleteMultipartUploadResult></CompleteMultipartUploadResult>');
     nowMs += 500_000;
-    return response.end('<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>');
+    return response.end(
+      '<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>',
+    );
   };
   const source = new CredentialProcess({ command: 'program', run, nowMs: () => nowMs });
   const { bucket, requests } = await serve(respond, { attempts: 1 }, source);
   await bucket.putMultipart('key', body);
-  expect(requests.map(({ headers }) => headers['x-amz-security-token'])).toEqual(['token1', 'token2', 'token3', 'token3']);
+  expect(requests.map(({ headers }) => headers['x-amz-security-token'])).toEqual([
+    'token1',
+    'token2',
+    'token3',
+    'token3',
+  ]);
 });
 
 test('a listing continues with a marker if the server sends no continuation token', async () => {
@@ -154,8 +172,13 @@ test('a listing continues with a marker if the server sends no continuation toke
     const rest = keys.filter((key) => key > marker);
     const contents = rest
       .slice(0, 1_000)
-      .map((key) => `<Contents><Key>${key}</Key><Size>1</Size><LastModified>2026-01-01</LastModified></Contents>`);
-    response.end(`<ListBucketResult><IsTruncated>${rest.length > 1_000}</IsTruncated>${contents.join('')}</ListBucketResult>`);
+      .map(
+        (key) =>
+          `<Contents><Key>${key}</Key><Size>1</Size><LastModified>2026-01-01</LastModified></Contents>`,
+      );
+    response.end(
+      `<ListBucketResult><IsTruncated>${rest.length > 1_000}</IsTruncated>${contents.join('')}</ListBucketResult>`,
+    );
   });
   expect((await bucket.list('log/')).map(({ key }) => key)).toEqual(keys);
 });

@@ -1,11 +1,17 @@
-import type { CredentialProcess } from '../formats/credential-process.js';
 import type { ByteSource } from '../byte-reader.js';
+import type { CredentialProcess } from '../formats/credential-process.js';
 import type { Credentials } from '../formats/credentials.js';
 import type { Destination } from '../formats/destination.js';
 import { isOffsiteError, OffsiteError } from '../formats/offsite-error.js';
 import { Client, type ClientOptions } from './client.js';
 import { readUpTo } from './exchange.js';
-import { type ListBounds, listObjects, listUnfinishedUploads, objectPages, type StoredObject } from './listing.js';
+import {
+  type ListBounds,
+  listObjects,
+  listUnfinishedUploads,
+  objectPages,
+  type StoredObject,
+} from './listing.js';
 import { abortUpload, putObject, uploadObject } from './upload.js';
 
 export type BucketOptions = Partial<ClientOptions>;

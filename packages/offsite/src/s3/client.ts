@@ -1,10 +1,11 @@
 /** Signs, sends and retries S3 requests. It uses only the credentials and the proxy that it is given. */
-import type { CredentialProcess } from '../formats/credential-process.js';
+
 import { createHash } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AwsV4Signer } from 'aws4fetch';
+import type { CredentialProcess } from '../formats/credential-process.js';
 import type { Credentials } from '../formats/credentials.js';
 import type { Destination } from '../formats/destination.js';
 import { isOffsiteError, OffsiteError } from '../formats/offsite-error.js';
@@ -150,7 +151,11 @@ export class Client {
     throw new OffsiteError(error.kind, message, error.likelyCause, error.retryable);
   }
 
-  #errorOf(request: S3Request, response: Parameters<typeof responseError>[0], credentials: Credentials): OffsiteError {
+  #errorOf(
+    request: S3Request,
+    response: Parameters<typeof responseError>[0],
+    credentials: Credentials,
+  ): OffsiteError {
     return responseError(response, {
       permission: permissions[request.action],
       isMultipartWrite: request.method === 'POST' || request.query?.partNumber !== undefined,

@@ -49,7 +49,11 @@ export function listObjects(
   return collect(objectPages(client, prefix, startAfter), prefix, isEnough);
 }
 
-export function objectPages(client: Client, prefix: string, startAfter?: string): AsyncGenerator<StoredObject[]> {
+export function objectPages(
+  client: Client,
+  prefix: string,
+  startAfter?: string,
+): AsyncGenerator<StoredObject[]> {
   const query = { 'list-type': '2', prefix, ...(startAfter && { 'start-after': startAfter }) };
   return pagesOf<StoredObject>(client, {
     request: { action: 'list', subject: prefix, method: 'GET', query },
@@ -79,7 +83,11 @@ export function listUnfinishedUploads(client: Client, prefix: string): Promise<U
     next(xml) {
       const key = textOf(xml, 'NextKeyMarker');
       const uploadId = textOf(xml, 'NextUploadIdMarker');
-      return { ...query, ...(key && { 'key-marker': key }), ...(uploadId && { 'upload-id-marker': uploadId }) };
+      return {
+        ...query,
+        ...(key && { 'key-marker': key }),
+        ...(uploadId && { 'upload-id-marker': uploadId }),
+      };
     },
     parse(xml, serverNowMs) {
       const key = textOf(xml, 'Key');
@@ -92,7 +100,11 @@ export function listUnfinishedUploads(client: Client, prefix: string): Promise<U
   return collect(pages, prefix);
 }
 
-async function collect<T>(pages: AsyncIterable<T[]>, prefix: string, isEnough?: (entry: T) => boolean): Promise<T[]> {
+async function collect<T>(
+  pages: AsyncIterable<T[]>,
+  prefix: string,
+  isEnough?: (entry: T) => boolean,
+): Promise<T[]> {
   const found: T[] = [];
   for await (const page of pages) {
     for (const entry of page) found.push(entry);
@@ -110,7 +122,10 @@ async function collect<T>(pages: AsyncIterable<T[]>, prefix: string, isEnough?: 
 async function* pagesOf<T extends { key: string }>(client: Client, listing: Listing<T>): AsyncGenerator<T[]> {
   const { request } = listing;
   const visited = new Set<string>();
-  const parsePage = (xml: string, { date = '' }: IncomingHttpHeaders): { entries: T[]; next?: Query } | undefined => {
+  const parsePage = (
+    xml: string,
+    { date = '' }: IncomingHttpHeaders,
+  ): { entries: T[]; next?: Query } | undefined => {
     if (!isDocument(xml, listing.root) || !isWellFormed(xml, listing.entry)) return undefined;
     const serverNowMs = Date.parse(date) || Date.now();
     const entries = elements(xml, listing.entry).map((element) => listing.parse(element, serverNowMs));

@@ -39,7 +39,7 @@ export type ProgramResult = Output &
   (
     | { readonly kind: 'exited'; readonly code: number }
     | { readonly kind: 'signalled'; readonly signal: NodeJS.Signals }
-    | { readonly kind: 'timedOut'; readonly timeoutMs: number }
+    | { readonly kind: 'timedOut'; readonly timeoutMs: number; readonly isStalled?: true }
     | { readonly kind: 'tooMuchOutput'; readonly maxBytes: number }
     /** The program could not be started. `code` is the errno name, such as `ENOENT` if the program does not exist. */
     | { readonly kind: 'notStarted'; readonly code: string; readonly message: string }
@@ -127,6 +127,7 @@ export function describeResult(program: string, result: ProgramResult): string {
     case 'signalled':
       return `${program} was terminated by ${result.signal}${suffix}`;
     case 'timedOut':
+      if (result.isStalled) return `${program} made no progress for ${result.timeoutMs} ms${suffix}`;
       return `${program} did not finish within ${result.timeoutMs} ms${suffix}`;
     case 'tooMuchOutput':
       return `${program} wrote more than ${result.maxBytes} bytes`;

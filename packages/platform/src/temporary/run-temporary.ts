@@ -1,5 +1,6 @@
 /** Runs a temporary program under either service manager, and lends it the files that it needs. */
 
+import { StallWatch } from '../process/process-progress.js';
 import type { ProgramResult } from '../process/run-program.js';
 import { type Loan, lendPaths } from './lend-paths.js';
 import { runAsProcess } from './temporary-process.js';
@@ -28,4 +29,23 @@ export async function runTemporary(launcher: Launcher, program: TemporaryProgram
   await loan?.reclaim();
   if (result.kind === 'exited' || !timeout.aborted) return result;
   return { kind: 'timedOut', timeoutMs: program.timeoutMs, stdout: result.stdout, stderr: result.stderr };
+}
+
+/** Like `runTemporary`, but also kills the program if it stops making progress. */
+export async function runWhileProgressing(
+  launcher: Launcher,
+  program: Omit<TemporaryProgram, 'signal' | 'watch'>,
+  watch: StallWatch = new StallWatch(),
+): Promise<ProgramResult> {
+  const stalled = new AbortController();
+  const run = runTemporary(launcher, { ...program, watch, signal: stalled.signal });
+  const result = await watch.during(run, () => stalled.abort());
+  if (result.kind === 'exited' || !stalled.signal.aborted) return result;
+  return {
+    kind: 'timedOut',
+    isStalled: true,
+    timeoutMs: watch.stallMs,
+    stdout: result.stdout,
+    stderr: result.stderr,
+  };
 }

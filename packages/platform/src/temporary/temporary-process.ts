@@ -48,6 +48,7 @@ export async function runAsProcess(
       ...user?.owner,
     });
     await once(child, 'spawn');
+    if (program.watch) program.watch.findPid = async () => child.pid;
     return await supervise(child, signal);
   } finally {
     await Promise.all(handles.map((handle) => handle.close()));

@@ -1,5 +1,7 @@
 /** Describes a run of etcd or one of its tools that is not the member: it is unprivileged, and may be killed at any time. */
+
 import type { Owner } from '../files/files.js';
+import type { StallWatch } from '../process/process-progress.js';
 
 /** `low` is for scheduled work. Work that an operator or a stopped member waits for is `normal`. */
 export type Priority = 'normal' | 'low';
@@ -33,6 +35,8 @@ export interface TemporaryProgram extends Partial<SharedPaths> {
   readonly args: (visible: SharedPaths) => readonly string[];
   readonly environment: Readonly<Record<string, string>>;
   readonly timeoutMs: number;
+  /** Under systemd, the program is recognized by a `--data-dir` in the shared directory. */
+  readonly watch?: StallWatch;
   /** Kills the program when aborted. */
   readonly signal?: AbortSignal;
 }

@@ -2,10 +2,12 @@
  * Runs a temporary program in its own systemd unit, because the agent's sandbox cannot switch users. Like a rehearsal,
  * it uses a unit file under /run, in which older systemd versions ignore the settings that they lack.
  */
+
 import { randomBytes } from 'node:crypto';
 import { chmod, mkdir, realpath, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { linuxFiles as files } from '../files/linux-files.js';
+import { processesWithArgument } from '../process/processes.js';
 import { describeResult, type ProgramResult } from '../process/run-program.js';
 import { callSystemctl, reloadTimeoutMs } from '../systemd/systemctl.js';
 import { removeThrowawayUnit, unitFileOf } from '../systemd/throwaway-unit.js';
@@ -34,6 +36,9 @@ export async function runAsUnit(
     ...(program.input !== undefined && { input: await realpath(program.input) }),
   };
   const text = renderTemporaryUnit(name, launcher, resolved, Object.keys(process.env));
+  if (program.watch)
+    program.watch.findPid = async () =>
+      (await processesWithArgument(`--data-dir=${paths.directory}`))[0]?.pid;
   try {
     await createFiles(paths);
     const job = await supervise(name, paths, startUnit(name, text, program.timeoutMs), signal);

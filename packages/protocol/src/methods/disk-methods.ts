@@ -1,6 +1,7 @@
 /** Methods that report the disk budget. They require agent level 11. */
-import { defineMethods } from '../rpc/method-table.js';
+
 import * as z from 'zod';
+import { defineMethods } from '../rpc/method-table.js';
 import { pathSchema } from '../schemas/scalars.js';
 
 const bytes = z.number().min(0);
@@ -23,7 +24,12 @@ export const diskMethods = defineMethods({
     params: z.strictObject({ dataDir: pathSchema, snapshotDir: pathSchema.optional() }),
     result: z.strictObject({
       fileSystems: z.array(
-        z.strictObject({ path: z.string(), hasData: z.boolean(), hasSnapshots: z.boolean(), availableBytes: bytes }),
+        z.strictObject({
+          path: z.string(),
+          hasData: z.boolean(),
+          hasSnapshots: z.boolean(),
+          availableBytes: bytes,
+        }),
       ),
     }),
   },

@@ -30,6 +30,8 @@ export const limits = {
   pingMs: 15_000,
   /** Default request timeout. Allows time for network probes and the fsync latency test to finish. */
   requestMsDefault: 20_000,
+  /** Timeout of a request whose work grows with the data. The agent fails it much sooner if it stalls. */
+  dataRequestMsMax: 6 * 3_600_000,
   /** Maximum size of a PEM value in a message. A typical RSA 4096 CSR is about 2 KiB. */
   requestPemBytesMax: 16 * 1024,
   /** Maximum length of an error message on the wire. */

@@ -1,6 +1,7 @@
 /** The archive worker's external dependencies. worker.ts supplies the real ones, and the simulation its own. */
-import type { WorkerConfig } from '../../uploads/credentials.js';
+
 import type { Clock, Files } from '@etcd-agent/platform';
+import type { WorkerConfig } from '../../uploads/credentials.js';
 
 export interface ArchiveHost {
   readonly clock: Clock;

@@ -1,7 +1,8 @@
 /** The S3 implementation of `LogBucket`. The worker loads it only if it uploads. */
-import type { WorkerConfig } from '../../uploads/credentials.js';
+
 import { buffer } from 'node:stream/consumers';
 import { claimOwnership, encrypt, foreignOwnerProblem, logPrefix } from '@etcd-agent/offsite';
+import type { WorkerConfig } from '../../uploads/credentials.js';
 import { openBucket } from '../../uploads/open-bucket.js';
 import type { LogBucket } from './archive-host.js';
 

@@ -1,7 +1,8 @@
 /** The messages between the agent and its archive worker. The worker does nothing between two rounds, except upload. */
-import type { WorkerConfig } from '../../uploads/credentials.js';
+
 import type { IndexRange, RevisionSample } from '@etcd-agent/etcd';
 import type { ArchiveStatus } from '@etcd-agent/protocol';
+import type { WorkerConfig } from '../../uploads/credentials.js';
 import type { Base } from './layout.js';
 
 export interface Round {

@@ -119,7 +119,9 @@ export class SegmentStore {
   async requireSpace(floorBytes: number): Promise<void> {
     const freeBytes = await this.host.files.freeBytes(this.logDir);
     if (freeBytes < floorBytes)
-      throw new Error(`${this.logDir} has ${sizeText(freeBytes)} free, but etcd and minFreeBytes need ${sizeText(floorBytes)}`);
+      throw new Error(
+        `${this.logDir} has ${sizeText(freeBytes)} free, but etcd and minFreeBytes need ${sizeText(floorBytes)}`,
+      );
   }
 
   private async remove(segment: StoredSegment): Promise<void> {

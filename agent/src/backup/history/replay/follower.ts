@@ -44,8 +44,12 @@ export interface FollowerOptions {
   readonly electionTimeout: number;
 }
 
-/** Long enough to load an 8 GB database from a slow disk. */
-const waitMsMax = 5 * 60_000;
+/**
+ * etcd keeps its last 10,000 entries in memory, whatever their size, and has no setting for that before 3.5.14. Empty
+ * entries therefore pad the log to this average size, which bounds it at 40 MB.
+ */
+const entryBytesMax = 4096;
+const emptyEntry: AppendedEntry = { type: 0, data: new Uint8Array() };
 /** Another program can take a port before etcd binds it. */
 const startsMax = 3;
 /** A restored log has one entry per member, in term 1. */
@@ -120,12 +124,17 @@ export class Follower {
   }
 
   /** Sends entries without waiting for them to be applied. Returns the last one's index in the follower's own log. */
-  async append(entries: readonly AppendedEntry[]): Promise<number> {
+  async append(batch: readonly AppendedEntry[]): Promise<number> {
+    const bytes = batch.reduce((sum, { data }) => sum + data.length, 0);
+    const padding = Math.max(0, Math.ceil(bytes / entryBytesMax) - batch.length);
+    const entries = [...Array<AppendedEntry>(padding).fill(emptyEntry), ...batch];
     const { previous, ids } = this;
     const term = restored.term + 1;
-    await this.send(
-      `${this.etcd.peerURL}/raft`,
-      encodeAppend({ from: ids[1], to: ids[0], term, previous, entries }),
+    await this.etcd.whileProgressing(
+      this.send(
+        `${this.etcd.peerURL}/raft`,
+        encodeAppend({ from: ids[1], to: ids[0], term, previous, entries }),
+      ),
     );
     this.previous = { index: previous.index + entries.length, term };
     return this.previous.index;
@@ -209,7 +218,7 @@ export class Follower {
       method: body ? 'POST' : 'GET',
       agent: this.agent,
       headers,
-      timeout: waitMsMax,
+      timeout: this.etcd.stepMsMax,
     });
     sent.on('timeout', () => sent.destroy()).on('error', () => {});
     const [response] = (await once(sent.end(body), 'response')) as [IncomingMessage];
@@ -218,8 +227,12 @@ export class Follower {
     throw new Error(`the temporary etcd responded with HTTP ${response.statusCode}: ${answer.slice(0, 200)}`);
   }
 
-  private async waitFor(what: string, isDone: () => Promise<boolean>): Promise<void> {
-    const untilMs = performance.now() + waitMsMax;
+  private waitFor(what: string, isDone: () => Promise<boolean>): Promise<void> {
+    return this.etcd.whileProgressing(this.poll(what, isDone));
+  }
+
+  private async poll(what: string, isDone: () => Promise<boolean>): Promise<void> {
+    const untilMs = performance.now() + this.etcd.stepMsMax;
     for (let delayMs = 10; !(await isDone().catch(() => false)); delayMs = Math.min(2 * delayMs, 100)) {
       const reason = this.etcd.exitReason() ?? (performance.now() > untilMs ? 'timed out' : undefined);
       if (reason !== undefined) throw new Error(`the temporary etcd did not ${what}: ${reason}`);

@@ -5,7 +5,13 @@
  * that they report. When a snapshot is due, the first-ranked agent takes it immediately, and the others wait for a
  * delay proportional to their rank. If two agents still try at the same time, a lock in etcd lets only one proceed.
  */
-import { type SnapshotPolicy, type StoredSnapshot, sizeText, snapshotReserveBytes, timeText } from '@etcd-agent/protocol';
+import {
+  type SnapshotPolicy,
+  type StoredSnapshot,
+  sizeText,
+  snapshotReserveBytes,
+  timeText,
+} from '@etcd-agent/protocol';
 
 /**
  * An agent that could take a snapshot. `ageMs` is the age of its newest verified snapshot since the last restore, or
@@ -94,7 +100,8 @@ export function planSnapshot(situation: SnapshotSituation): SnapshotDecision {
   const shortage = spaceShortage(situation);
   if (shortage !== undefined) return wait(shortage, true);
   if (needsBase) return { kind: 'take', why: 'the archived log on this host has no snapshot to start from' };
-  if (situation.isMisdated) return { kind: 'take', why: "this host's newest snapshot is dated in the future" };
+  if (situation.isMisdated)
+    return { kind: 'take', why: "this host's newest snapshot is dated in the future" };
   const before = peers.filter((peer) => peer.eligible && ranksBefore(peer, me, policy));
   const slotMs = newest === undefined && isRestored ? 0 : policy.everyMs / precedenceShare;
   const turnMs = Math.min(Math.max(slotMs, precedenceMsMin), precedenceMsMax) * before.length;
@@ -138,7 +145,9 @@ export function spaceShortage({
   dbSizeBytes,
   supersededBytes = 0,
   reclaimableBytes = 0,
-}: Pick<SnapshotSituation, 'policy' | 'freeBytes' | 'dbSizeBytes' | 'supersededBytes' | 'reclaimableBytes'>): string | undefined {
+}: Pick<SnapshotSituation, 'policy' | 'freeBytes' | 'dbSizeBytes' | 'supersededBytes' | 'reclaimableBytes'>):
+  | string
+  | undefined {
   const wanted =
     snapshotReserveBytes(dbSizeBytes, policy.minFreeBytes) - Math.min(dbSizeBytes, supersededBytes);
   if (freeBytes + reclaimableBytes >= wanted) return undefined;

@@ -1,5 +1,10 @@
 /** Orders and ages a host's snapshots without trusting their dates, which a wrong clock may have written. */
-import { isFromFuture, type SnapshotPolicy, type StoredSnapshot, snapshotsToPrune } from '@etcd-agent/protocol';
+import {
+  isFromFuture,
+  type SnapshotPolicy,
+  type StoredSnapshot,
+  snapshotsToPrune,
+} from '@etcd-agent/protocol';
 
 /** The hosts take turns, so each skips several intervals. A longer gap is an outage or a clock step. */
 const gapIntervalsMax = 10;
@@ -19,7 +24,11 @@ export function inCreationOrder(
 }
 
 /** Adds up the gaps between the snapshots and caps each, so that one clock step cannot expire all of them. */
-export function agesOf(ordered: readonly Pick<StoredSnapshot, 'at'>[], everyMs: number, nowMs: number): number[] {
+export function agesOf(
+  ordered: readonly Pick<StoredSnapshot, 'at'>[],
+  everyMs: number,
+  nowMs: number,
+): number[] {
   const ages: number[] = [];
   let laterMs = nowMs;
   for (const { at } of ordered.toReversed()) {
@@ -31,7 +40,11 @@ export function agesOf(ordered: readonly Pick<StoredSnapshot, 'at'>[], everyMs: 
 }
 
 /** Applies `keep` and `maxAge` to snapshots that are in creation order. */
-export function expiredSnapshots(ordered: readonly StoredSnapshot[], policy: SnapshotPolicy, nowMs: number): StoredSnapshot[] {
+export function expiredSnapshots(
+  ordered: readonly StoredSnapshot[],
+  policy: SnapshotPolicy,
+  nowMs: number,
+): StoredSnapshot[] {
   const ages = agesOf(ordered, policy.everyMs, nowMs);
   const redated = ordered.map((snapshot, index) => ({
     snapshot,

@@ -3,14 +3,24 @@ import { expect, test } from 'vitest';
 import { type DiskNeeds, planDisk, type Retention } from './plan-disk.js';
 
 const GiB = 1024 ** 3;
-const item = (name: string, retention: Retention, size: number, ageMs = 0) => ({ name, retention, bytes: size * GiB, ageMs });
+const item = (name: string, retention: Retention, size: number, ageMs = 0) => ({
+  name,
+  retention,
+  bytes: size * GiB,
+  ageMs,
+});
 const stored = [
   item('newest', 'protected', 8),
   item('log', 'newestLog', 4),
   item('previous', 'history', 8, 10),
   item('quarantine', 'history', 2, 20),
 ];
-const needs = { etcdBytes: 8 * GiB, archiveBytes: 9 * GiB, snapshotBytes: 17 * GiB, isSnapshotStarting: false };
+const needs = {
+  etcdBytes: 8 * GiB,
+  archiveBytes: 9 * GiB,
+  snapshotBytes: 17 * GiB,
+  isSnapshotStarting: false,
+};
 const removed = (free: number, change: Partial<DiskNeeds> = {}, items = stored) =>
   planDisk(free * GiB, items, { ...needs, ...change })
     .remove.map(({ name }) => name)
@@ -39,9 +49,18 @@ test("a running restore's file displaces no history, and an abandoned one goes f
 
 test('no shortage deletes protected data or a file in use', () => {
   const bytes = fc.nat(40).map((size) => size * GiB);
-  const anyNeeds = fc.record({ etcdBytes: bytes, archiveBytes: bytes, snapshotBytes: bytes, isSnapshotStarting: fc.boolean() });
+  const anyNeeds = fc.record({
+    etcdBytes: bytes,
+    archiveBytes: bytes,
+    snapshotBytes: bytes,
+    isSnapshotStarting: fc.boolean(),
+  });
   const items = [...stored, item('part', 'inUse', 1)];
-  const property = fc.property(fc.nat(20), anyNeeds, (free, each) => !/newest|part/.test(removed(free, each, items)));
+  const property = fc.property(
+    fc.nat(20),
+    anyNeeds,
+    (free, each) => !/newest|part/.test(removed(free, each, items)),
+  );
   fc.assert(property, { seed: 1 });
   expect(removed(0, { etcdBytes: 1e15 }, items)).toBe('quarantine previous log');
 });

@@ -5,7 +5,9 @@
  * While a CORRUPT alarm is active, all voters are compared repeatedly. Otherwise, the local member is compared with one
  * peer every hour and whenever a member starts. A mismatch triggers two more comparisons, each covering all voters.
  */
+
 import type { EtcdAdmin, MemberId } from '@etcd-agent/etcd';
+import { workMsFor } from '@etcd-agent/etcd';
 import type { AgentHost } from '../../../host/agent-host.js';
 import type { HashFacts } from '../../plan/observed-state.js';
 import { type ComparedMembers, pairToCompare } from '../../plan/pair-to-compare.js';
@@ -13,8 +15,8 @@ import type { Credentials } from '../cluster/etcd-clients.js';
 import { type MemberHash, type Observation, readHashes } from '../cluster/observe-cluster.js';
 import { deriveHashFacts } from '../derive-state.js';
 
-/** Timeout for computing one member's keyspace hash. */
-const hashMsMax = 60_000;
+/** Timeout for computing one member's keyspace hash, before the time for its size. */
+const hashMsMin = 60_000;
 /**
  * Interval between hash comparisons while a CORRUPT alarm is active. Kept short so that the alarm can be cleared
  * promptly.
@@ -128,7 +130,11 @@ export class KeyComparison {
       const endpoints = await Promise.all(
         asked.map(async (each) => {
           const { endpoint } = each.admin!;
-          const admin = await this.host.connectEtcd({ endpoint, ...credentials, deadlineMs: hashMsMax });
+          const admin = await this.host.connectEtcd({
+            endpoint,
+            ...credentials,
+            deadlineMs: hashMsMin + workMsFor(each.status!.dbSizeBytes),
+          });
           opened.push(admin);
           return { ...each, admin };
         }),

@@ -1,5 +1,6 @@
 /** Implements `coordinator apply -f FILE`. */
 
+import { withTimerNote } from '../security/certs.js';
 import { resolve } from 'node:path';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
@@ -55,7 +56,7 @@ export async function apply(context: CommandContext, flags: Options<'apply'>): P
   if (outcome.kind !== 'done')
     return plannedView(plan, observed, request, { notes: outcome.notes, exitCode: flags.exitCode });
   await forgetConvergeFile(context.stateDir);
-  if (plan.kind !== 'store') return appliedView(plan, observed, outcome.result!, file);
+  if (plan.kind !== 'store') return withTimerNote(context, appliedView(plan, observed, outcome.result!, file));
   const needsHosts =
     observed.record === undefined && (await readLostCluster(observed.cluster.state)) !== undefined;
   return storedTopologyView(

@@ -28,7 +28,7 @@ import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import type { Options } from '../../definitions/index.js';
 import { healthExit } from '../../output/members.js';
 import { failedStageView, stageLines, stagesDocument } from '../../output/stages.js';
-import { withRenewal } from '../security/certs.js';
+import { withRenewal, withTimerNote } from '../security/certs.js';
 import { sshWords } from '../setup/install.js';
 import { pkiNotes } from './apply-view.js';
 
@@ -50,8 +50,10 @@ export async function converge(context: CommandContext, flags: Options<'apply'>)
   );
   const isConverged = outcome.done === outcome.plan.stages.length;
   const members = isConverged ? (await (await openMaintenance(context.stateDir)).observe()).members : [];
-  const view = convergeView(outcome, subject, members, flags.exitCode);
-  if (!isConverged || flags.dryRun || !(await isRenewalDue(context))) return view;
+  const result = convergeView(outcome, subject, members, flags.exitCode);
+  if (!isConverged || flags.dryRun) return result;
+  const view = await withTimerNote(context, result);
+  if (!(await isRenewalDue(context))) return view;
   const renewed = await withRenewal(context, view);
   return (await isRenewalDue(context))
     ? renewed

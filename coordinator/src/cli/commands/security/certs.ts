@@ -1,4 +1,5 @@
 /** `coordinator certs check` and `certs renew`, and the automatic renewal that follows some other commands. */
+import { renewalTimerNotes } from '../../../operations/security/certificates/renewal-timer.js';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { type Note, nextStep } from '../../../base/advice/next-step.js';
 import { refusals } from '../../../base/advice/refusals.js';
@@ -100,6 +101,11 @@ export async function withRenewal(context: CommandContext, shown: View): Promise
     if (!(error instanceof Failure)) throw error;
     return noted(`certificates are due for renewal but could not be renewed: ${error.parts.what}`);
   }
+}
+
+/** The note comes first, because the output must end with the next step. */
+export async function withTimerNote({ stateDir }: CommandContext, shown: View): Promise<View> {
+  return { ...shown, notes: [...(await renewalTimerNotes(stateDir)), ...(shown.notes ?? [])] };
 }
 
 function certificateTable(rows: readonly CertificateView[]): string {

@@ -83,7 +83,9 @@ export async function scheduleHistory(
 ): Promise<ScheduleHistory | undefined> {
   if (record?.completedAt === undefined || record.underWay !== undefined) return undefined;
   if (record.adoption?.stage === 'taking') return undefined;
-  const clusterAgeMs = Math.abs(Date.now() - Math.max(Date.parse(record.completedAt), Date.parse(record.recordedAt)));
+  const clusterAgeMs = Math.abs(
+    Date.now() - Math.max(Date.parse(record.completedAt), Date.parse(record.recordedAt)),
+  );
   const newest = newestSnapshot(views.filter((view) => !missedRestore(view, record)));
   const withoutSnapshotMs = Math.min(clusterAgeMs, newest?.ageMs ?? clusterAgeMs);
   const { snapshots: settings } = cluster.topology;

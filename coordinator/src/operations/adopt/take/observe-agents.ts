@@ -1,4 +1,5 @@
 /** Asks the agents how far the adoption of their nodes has progressed. */
+import { limits as linkLimits } from '@etcd-agent/protocol';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { askAgents, type FailedAgent } from '../../../cluster/agents/ask-agents.js';
@@ -6,8 +7,8 @@ import { requireAgents } from '../../../cluster/agents/plan/require-agents.js';
 import type { Reached } from '../../../cluster/link/connect.js';
 import type { Statuses } from './plan/taken-nodes.js';
 
-/** Longer than an agent takes to switch a member, and to switch it back if that fails. */
-export const switchMsMax = 6 * 60_000;
+/** The agent waits while etcd loads its database, and switches the member back if that stalls. */
+export const switchMsMax: number = linkLimits.dataRequestMsMax;
 
 /** Waits for an agent that is still executing the request of an interrupted command. */
 export async function observeAgents(

@@ -1,4 +1,5 @@
 /** Replays the log that a host has archived. If one host's archive is unusable, the next one is tried. */
+
 import { existsSync } from 'node:fs';
 import { type AgentMethods, historyLimits, ignoreUnknownMethod, type ResultOf } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
@@ -8,6 +9,7 @@ import { askAgents } from '../../../cluster/agents/ask-agents.js';
 import type { Reached } from '../../../cluster/link/connect.js';
 import { nodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
+import { followTask } from '../../../cluster/link/follow-task.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { checkSnapshotFile } from '../snapshots/snapshot-file.js';
 import { parseSnapshotArgument } from '../snapshots/sources/plan/snapshot-argument.js';
@@ -77,7 +79,8 @@ export async function replayOnHosts(
     const { target } = point;
     const replayed = await progress.phase(
       `Replay revisions ${from.revision} to ${(target === 'end' ? until : target).revision} on ${where}`,
-      () => link.call('history.replay', { sha256, target }, historyLimits.replayMsMax),
+      (report) =>
+        followTask(link, report, link.call('history.replay', { sha256, target }, historyLimits.replayMsMax)),
     );
     if (replayed.revision < revisionMin)
       throw new Failure({

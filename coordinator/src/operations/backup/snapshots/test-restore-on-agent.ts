@@ -2,6 +2,8 @@
  * Runs a test restore on an agent, because etcd may not be installed on the coordinator's host. The file is uploaded,
  * tested and then removed from the agent.
  */
+import { limits } from '@etcd-agent/protocol';
+import { followTask } from '../../../cluster/link/follow-task.js';
 import { Fault, type SnapshotContent, type StoredSnapshot, sizeText } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { Failure } from '../../../base/failure.js';
@@ -18,12 +20,6 @@ import { tryUpdateSnapshotIndex } from '../../../store/state/saved-snapshots.js'
 import { findSource } from './find-source.js';
 import { checkSnapshotFile, isTooOldFor, refuseNewerSnapshot, type SnapshotFile } from './snapshot-file.js';
 
-/**
- * Time allowed per GiB for a test restore, excluding the upload. The limit is generous: restoring 1 GiB takes only
- * seconds on a typical disk.
- */
-const testRestoreMsPerGb = 10 * 60_000;
-const testRestoreMsMin = 10 * 60_000;
 const percentStep = 10;
 
 export interface TestedFile extends SnapshotFile {
@@ -101,19 +97,14 @@ async function tryOn(link: NodeLink, file: SnapshotFile, progress: Progress): Pr
   }
 }
 
-/** Returns the test restore timeout for a snapshot of the given size. */
-export function testRestoreMsMax(bytes: number): number {
-  return testRestoreMsMin + (bytes / 1024 ** 3) * testRestoreMsPerGb;
-}
-
 /** Runs a test restore of a snapshot that is already stored on the node. */
 function verifyStored(
   link: NodeLink,
-  { sha256, bytes }: Pick<StoredSnapshot, 'sha256' | 'bytes'>,
+  { sha256 }: Pick<StoredSnapshot, 'sha256'>,
   progress: Progress,
 ): Promise<StoredSnapshot> {
-  return progress.phase(`Test restore on ${link.nodeAddress.name}`, () =>
-    link.call('snapshot.verify', { sha256, trial: true }, testRestoreMsMax(bytes)),
+  return progress.phase(`Test restore on ${link.nodeAddress.name}`, (report) =>
+ followTask(link, report, link.call('snapshot.verify', { sha256, trial: true }, limits.dataRequestMsMax)),
   );
 }
 

@@ -1,6 +1,8 @@
 /** Collects each member's revision and data directory state, which are needed to plan or undo a restore. */
+
 import { type EtcdAdmin, EtcdError, type EtcdVersion, featuresOf, hashAt } from '@etcd-agent/etcd';
 import type { SnapshotContent } from '@etcd-agent/protocol';
+import { loadMsPerByte } from '@etcd-agent/protocol';
 import type { Failure } from '../../../base/failure.js';
 import { system } from '../../../base/system.js';
 import { askAgents } from '../../../cluster/agents/ask-agents.js';
@@ -20,8 +22,8 @@ import type { RestorableFile } from './restorable-file.js';
 
 /** Timeout for etcd status requests. It is short so that a hung member does not delay planning. */
 const answerMsMax = 3_000;
-/** Timeout for a HashKV request, which can be slow because etcd reads every key. */
-const hashMsMax = 60_000;
+/** Timeout for a HashKV request, before the time for the database's size. */
+const hashMsMin = 60_000;
 
 /**
  * Collects the inputs for the restore planner. The snapshot and option fields of the result are set to defaults, which
@@ -151,14 +153,14 @@ export async function observeOrigin(
  */
 async function isOfThisCluster(
   cluster: Cluster,
-  content: Pick<SnapshotContent, 'revision' | 'hash' | 'compactRevision'>,
+  content: Pick<SnapshotContent, 'revision' | 'hash' | 'compactRevision' | 'dbSizeBytes'>,
 ): Promise<{ readonly node: string; readonly equal: boolean } | undefined> {
   const credentials = await readAdminCredentials(cluster.state);
   for (const { name, clientURL } of cluster.nodeAddresses) {
     const admin = await etcdNetwork.connectEtcd({
       endpoint: clientURL,
       ...credentials,
-      deadlineMs: hashMsMax,
+      deadlineMs: Math.ceil(hashMsMin + content.dbSizeBytes * loadMsPerByte),
     });
     try {
       const { hash, compactRevision } = await hashIfItAnswers(admin, content.revision);

@@ -1,5 +1,6 @@
 /** Takes snapshots of quarantined member data, including any uncommitted entries at the end of the raft log. */
 
+import { limits } from '@etcd-agent/protocol';
 import { comparePositions } from '@etcd-agent/etcd';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { Failure } from '../../../base/failure.js';
@@ -16,9 +17,6 @@ import type { RestorableFile } from './restorable-file.js';
 import { readRestorable } from './restorable-file.js';
 import { sendAndTest } from './send-and-test.js';
 
-/** Timeout for taking the snapshot, long enough to copy 8 GiB on a slow disk and replay the raft log. */
-const snapshotMsMax = 30 * 60_000;
-
 /** Downloads a snapshot of a node's quarantined data, passes it to `use`, and then deletes the downloaded file. */
 export async function withQuarantineSnapshot<T>(
   state: StateDir,
@@ -34,7 +32,7 @@ export async function withQuarantineSnapshot<T>(
     const { sha256 } = await waitingWhileBusy(link).call(
       'snapshot.ofOperation',
       { operation },
-      snapshotMsMax,
+      limits.dataRequestMsMax,
     );
     for await (const chunk of snapshotChunks(link, sha256)) await file.append(chunk);
     const downloaded = await readRestorable(file.path);

@@ -2,6 +2,7 @@
  * Runs or resumes `restore` or `restore undo` across the cluster. Every step is idempotent, and agents skip work they
  * have already done, so the cluster record is the only saved state required to resume.
  */
+import { limits } from '@etcd-agent/protocol';
 import { forgetTokens, quorum } from '@etcd-agent/etcd';
 import { type ClusterOperation, Fault, ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { coordinator, storedCommand } from '../../../base/advice/coordinator.js';
@@ -37,11 +38,6 @@ export const recoverCommand = 'coordinator recover --resume';
 
 /** Timeout for one step. It allows time for the agent to finish a health check and then wait 10 s for etcd to exit. */
 const stepMsMax = 60_000;
-/**
- * Timeout for restoring the snapshot on a node. Restoring a few gigabytes typically takes about a minute, but can take
- * much longer on a slow disk.
- */
-const placeMsMax = 60 * 60_000;
 
 export interface OperationContext {
   readonly cluster: Cluster;
@@ -134,7 +130,7 @@ export async function runOperation(
       // the members at once, because they could regain quorum and accept writes that its snapshot lacks.
       if (readdressing === undefined && switchTo === undefined && operation.command !== recoverCommand)
         await all('Prepare the restored data on every node', (link) =>
-          ignoreUnknownMethod(link.call('operation.stage', id, placeMsMax)),
+          ignoreUnknownMethod(link.call('operation.stage', id, limits.dataRequestMsMax)),
         );
       await all('Stop etcd and move its data aside', (link) =>
         link.call('operation.quarantine', id, stepMsMax),
@@ -148,7 +144,7 @@ export async function runOperation(
           await announce({ ...record, readdressing: undefined, underWay: { ...operation, snapshot } });
         });
       if (switchTo !== undefined) await switchEtcd(switchTo);
-      await all('Restore the snapshot on every node', (link) => link.call('operation.place', id, placeMsMax));
+      await all('Restore the snapshot on every node', (link) => link.call('operation.place', id, limits.dataRequestMsMax));
       dataNodes.push(...links);
       break;
     case 'undo':

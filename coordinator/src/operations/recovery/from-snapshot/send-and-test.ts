@@ -12,7 +12,8 @@ import { runOnAllAgents } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { openLocalFile, sendFile } from '../../../cluster/link/send-file.js';
 import { waitingWhileBusy } from '../../../cluster/link/wait-while-busy.js';
-import { testRestoreMsMax } from '../../backup/snapshots/test-restore-on-agent.js';
+import { limits } from '@etcd-agent/protocol';
+import { followTask } from '../../../cluster/link/follow-task.js';
 import type { RestorableFile } from './restorable-file.js';
 
 /** Progress is reported each time the upload advances by this many percentage points. */
@@ -44,9 +45,10 @@ export async function sendAndTest(
       );
       await sendFile(link, 'snapshot', file, (received) => tell(received, bytes));
       report.note(`${name}: running a test restore`);
-      return program === undefined
-        ? link.call('snapshot.verify', { sha256, trial: true }, testRestoreMsMax(bytes))
-        : link.call('snapshot.verifyWith', { sha256, program }, testRestoreMsMax(bytes));
+      const test = program === undefined
+        ? link.call('snapshot.verify', { sha256, trial: true }, limits.dataRequestMsMax)
+        : link.call('snapshot.verifyWith', { sha256, program }, limits.dataRequestMsMax);
+ return followTask(link, report, test);
     });
     const contents = tried.flatMap(({ verified }) => verified?.content ?? []);
     const [first] = contents;

@@ -2,6 +2,8 @@
  * Backs up a surviving member to the coordinator host before any data is moved. A snapshot is saved only if it is known
  * to contain every log entry that the plan keeps. An unchanged database proves nothing, because etcd may be loading it.
  */
+import { limits } from '@etcd-agent/protocol';
+import { followTask } from '../../../cluster/link/follow-task.js';
 import { join } from 'node:path';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { timeText } from '@etcd-agent/protocol';
@@ -22,8 +24,6 @@ import { appliedIndexIn, catchUpOf, compareNumbers, type Survivor } from './plan
 /** How long to wait for etcd to apply another entry. etcd keeps loading afterward, so a second run can succeed. */
 const stallMsMax = 60_000;
 const pollMs = 500;
-/** Timeout for creating the snapshot, long enough to copy 8 GiB on a slow disk and replay the raft log. */
-const snapshotMsMax = 30 * 60_000;
 
 interface SaveContext {
   readonly state: StateDir;
@@ -111,10 +111,11 @@ async function saveDatabase({ node, etcd }: Survivor, context: SaveContext): Pro
 
 async function saveThroughAgent(
   method: 'snapshot.ofDatabase' | 'snapshot.ofWal',
-  { link, directory }: SaveContext,
+  { link, directory, report }: SaveContext,
 ): Promise<SavedSnapshot> {
   const node = link.nodeAddress.name;
-  const { sha256, bytes, at } = await waitingWhileBusy(link).call(method, {}, snapshotMsMax);
+  const saving = waitingWhileBusy(link).call(method, {}, limits.dataRequestMsMax);
+  const { sha256, bytes, at } = await followTask(link, report, saving);
   const file = join(directory, `${node}-database.snapshot.db`);
   await fetchSnapshot(link, sha256, file);
   const { revision } = await backendOf(file);

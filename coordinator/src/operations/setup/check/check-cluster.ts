@@ -1,5 +1,5 @@
 /** Runs the preflight checks on every node. Nodes with an outstanding join token are enrolled first. */
-import { checkDiskCapacity } from './disk-capacity.js';
+
 import { stepsOf } from '../../../base/advice/advice.js';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusals } from '../../../base/advice/refusals.js';
@@ -39,6 +39,7 @@ import {
   needsEtcdInstall,
   type Source,
 } from '../../install-etcd/plan/plan-install.js';
+import { checkDiskCapacity } from './disk-capacity.js';
 
 /** The coordinator host's label in the check results. The host is listed only if it has a problem. */
 const own = 'coordinator';

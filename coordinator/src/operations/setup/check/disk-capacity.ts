@@ -18,7 +18,9 @@ export async function checkDiskCapacity(
     if (!hasData && policy === undefined) return [];
     const backupBytes = policy && policy.keep * quota + snapshotReserveBytes(quota, policy.minFreeBytes);
     const neededBytes = (hasData ? quota : 0) + (backupBytes ?? etcdReserveBytes(quota));
-    const uses = [...(hasData ? ['etcd'] : []), ...(policy ? [`${policy.keep} snapshots`] : [])].join(' and ');
+    const uses = [...(hasData ? ['etcd'] : []), ...(policy ? [`${policy.keep} snapshots`] : [])].join(
+      ' and ',
+    );
     const log = policy?.continuous ? ' plus the log archive' : '';
     const message = `${sizeText(availableBytes)} available for ${uses}; a full ${sizeText(quota)} database needs ${sizeText(neededBytes)}${log}`;
     return finding(nodeAddress, 'disk-budget', availableBytes < neededBytes ? 'warn' : 'ok', message, {

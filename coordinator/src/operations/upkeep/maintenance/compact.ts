@@ -1,8 +1,12 @@
 /** Compacts the key history on every member. */
-import { compactMsMax, EtcdError } from '@etcd-agent/etcd';
+
+import { EtcdError, workMsMax } from '@etcd-agent/etcd';
+import { observeUntil } from '@etcd-agent/platform';
+import { loadMsPerByte } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
+import { system } from '../../../base/system.js';
 import { etcdFailure } from '../../../cluster/members/etcd-failure.js';
 import { Members } from '../../../cluster/members/members.js';
 import { withMaintenanceClient } from '../../../cluster/members/observe-members.js';
@@ -67,11 +71,21 @@ export function compactChange(
       before: { newest: String(newest), members: memberSizes(state.members) },
       resume: `${coordinator()} compact --revision ${target}`,
     }),
-    async execute(target, { endpoint, credentials, observe }, operation) {
+    async execute(target, { endpoint, credentials, observe, state }, operation) {
+      const fileBytes = Math.max(...state.members.map((member) => member.fileBytes ?? 0));
       const outcome = await operation.step(`compact at ${target}`, () =>
-        progress.phase(`Compact at revision ${target}`, () => compactAt(target, endpoint, credentials)),
+        progress.phase(`Compact at revision ${target}`, () =>
+          compactAt(target, endpoint, credentials, workMsMax(fileBytes)),
+        ),
       );
-      return { outcome, members: (await observe()).members };
+      // The other members compact in the background, and may not respond meanwhile.
+      const responding = ({ members }: ClusterState) => members.filter(({ answers }) => answers).length;
+      const { clock } = system;
+      const schedule = { clock, everyMs: 500, untilMs: clock.monotonicMs() + fileBytes * loadMsPerByte };
+      const { members } = await progress.phase('Wait for the members', () =>
+        observeUntil(observe, (current) => responding(current) >= responding(state), schedule),
+      );
+      return { outcome, members };
     },
     audit: ({ outcome }) => ({ after: { outcome } }),
   };
@@ -81,9 +95,10 @@ async function compactAt(
   revision: string,
   endpoint: string,
   credentials: Parameters<typeof withMaintenanceClient>[1],
+  timeoutMs: number,
 ): Promise<'compacted' | 'already'> {
   try {
-    await withMaintenanceClient(endpoint, credentials, (client) => client.compact(revision, compactMsMax));
+    await withMaintenanceClient(endpoint, credentials, (client) => client.compact(revision, timeoutMs));
     return 'compacted';
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;

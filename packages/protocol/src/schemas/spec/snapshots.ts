@@ -53,7 +53,9 @@ export function snapshotsToPrune<T extends Prunable>(
   { keep, maxAgeMs }: Pick<SnapshotPolicy, 'keep' | 'maxAgeMs'>,
   nowMs: number,
 ): T[] {
-  const byAge = snapshots.filter(({ at }) => !isFromFuture(at, nowMs)).sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
+  const byAge = snapshots
+    .filter(({ at }) => !isFromFuture(at, nowMs))
+    .sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
   const newest = byAge.findIndex(({ verified }) => verified !== null);
   if (newest === -1) return [];
   let kept = 1;

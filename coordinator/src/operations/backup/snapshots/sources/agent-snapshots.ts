@@ -1,5 +1,5 @@
 /** Lists the snapshots that the agents store. Needs neither etcd nor quorum. */
-import { newestFirst } from './plan/newest-first.js';
+
 import type { StoredSnapshot } from '@etcd-agent/protocol';
 import { coordinator } from '../../../../base/advice/coordinator.js';
 import { refusals } from '../../../../base/advice/refusals.js';
@@ -16,6 +16,7 @@ import type { NodeLink } from '../../../../cluster/link/dial-node.js';
 import { readLostCluster } from '../../../../cluster/record/finished-record.js';
 import { type Cluster, readClusterRecord } from '../../../../cluster/record/open-cluster.js';
 import { isRestored, missedRestore } from '../../../../cluster/status/backups/scheduled-snapshots.js';
+import { newestFirst } from './plan/newest-first.js';
 
 export interface AgentSnapshot extends StoredSnapshot {
   readonly link: NodeLink;

@@ -1,0 +1,21 @@
+import { expect, test } from 'vitest';
+import { StallWatch } from '../process/process-progress.js';
+import { runWhileProgressing } from './run-temporary.js';
+
+const run = (script: string) =>
+  runWhileProgressing(
+    { serviceManager: 'process', runDir: '/nonexistent', priority: 'normal' },
+    { binary: process.execPath, args: () => ['-e', script], environment: {}, timeoutMs: 3_600_000 },
+    new StallWatch(3_000),
+  );
+
+test('a frozen program is killed long before its timeout, and a working one outlasts the stall limit', async () => {
+  const results = await Promise.all([
+    run('process.kill(process.pid, "SIGSTOP")'),
+    run('while (performance.now() < 4500);'),
+  ]);
+  expect(results).toMatchObject([
+    { kind: 'timedOut', isStalled: true },
+    { kind: 'exited', code: 0 },
+  ]);
+});
