@@ -22,6 +22,9 @@ export const changeListing = async () => ({
 export const archiveCore = () => import('./backup/history/core.js');
 export type * from './backup/history/core.js';
 
+/** Lazily loads the backup loops, for the simulated decade. */
+export const backupCore = () => import('./backup/core.js');
+
 /** Path of the executable in the etcd-agent package. */
 const installedProgram = '/usr/bin/etcd-agent';
 

@@ -92,6 +92,17 @@ export const shortRuns = {
       },
     ],
   },
+  scale: {
+    args: ['--keys', '150000'],
+    rows: ({ results: [{ rows }] }) =>
+      rows.map(({ what, seconds, floorSeconds, ratioMax }) => ({
+        what,
+        median: `${seconds.toFixed(1)} s`,
+        floor: floorSeconds ? `${floorSeconds.toFixed(1)} s` : '',
+        ratio: floorSeconds && seconds / floorSeconds,
+        target: floorSeconds && ratioMax && `≤ ${ratioMax}`,
+      })),
+  },
   slow: {
     args: [],
     rows: ({ ours, floor, ratioMax }) => [

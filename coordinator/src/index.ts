@@ -19,6 +19,16 @@ export const recoveryWindows = async () => ({
   ...(await import('./operations/backup/history/plan/windows.js')),
 });
 
+/** Lazily loads the code that evaluates backups and certificates, for the simulated decade. */
+export const backupStatus = async () => ({
+  ...(await import('./cluster/status/backups/gather-uploads.js')),
+  ...(await import('./cluster/status/backups/scheduled-snapshots.js')),
+  ...(await import('./cluster/status/backups/uploaded-snapshots.js')),
+  ...(await import('./cluster/status/security/certificates.js')),
+  ...(await import('./operations/backup/snapshots/sources/plan/newest-first.js')),
+  ...(await import('./store/ca/plan/renewal.js')),
+});
+
 /** Lazily loads the server of `coordinator ui`, for tests of the page without a cluster. */
 export const uiServer = async () => ({
   ...(await import('./cli/ui/server.js')),

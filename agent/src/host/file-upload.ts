@@ -63,9 +63,10 @@ export async function receivePiece(
   files: Files,
   incoming: string,
   piece: Piece | BinaryPiece,
+  syncEveryBytes?: number,
 ): Promise<number> {
   if (!(await files.exists(incoming)))
     throw new Fault('refused', 'no upload is in progress', 'run the same command again');
   const bytes = 'data' in piece ? Buffer.from(piece.data, 'base64') : piece.attachment;
-  return appendAt(partialPath(incoming, piece.sha256), piece.offset, bytes);
+  return appendAt(partialPath(incoming, piece.sha256), piece.offset, bytes, syncEveryBytes);
 }

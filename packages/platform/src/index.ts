@@ -1,7 +1,14 @@
 export { FileError } from './files/file-error.js';
 export type { FileStatus, Files, Owner, WriteOptions } from './files/files.js';
 export { chownAndSyncTree, syncDirectory } from './files/fsync.js';
-export { appendAt, readChunks, sha256OfFile, switchLink } from './files/large-file.js';
+export {
+  appendAt,
+  readChunks,
+  sha256OfFile,
+  switchLink,
+  syncFile,
+  withFileReader,
+} from './files/large-file.js';
 export { linuxFiles } from './files/linux-files.js';
 export { type FileSystemView, fileSystemOf } from './files/mounts.js';
 export { PartialFile } from './files/partial-file.js';

@@ -51,6 +51,7 @@ describe("the agent's RPC methods", () => {
       'disk.budget': 'coordinator',
       'disk.capacity': 'coordinator',
       'snapshot.progress': 'coordinator',
+      'history.replayKeys': 'coordinator',
       'snapshot.ofWal': 'coordinator',
       'snapshot.read': 'coordinator',
       'snapshot.readBinary': 'coordinator',

@@ -1,4 +1,4 @@
-/** A three-node cluster with the template's timings and many keys. Measures how an operation affects its clients. */
+/** A cluster with the template's timings and many keys. Measures how an operation affects its clients. */
 import { randomBytes } from 'node:crypto';
 import { openGrpc } from '@etcd-agent/platform';
 import { type Outcome, sleep, type TestCluster, type TestNode, testCluster } from '../../support/index.js';
@@ -35,13 +35,13 @@ export class LoadedCluster {
   ) {}
 
   /** The caller closes `cluster`. */
-  static async create(keys: number): Promise<LoadedCluster> {
-    return new LoadedCluster(await testCluster(), keys);
+  static async create(keys: number, nodes = 3): Promise<LoadedCluster> {
+    return new LoadedCluster(await testCluster({ nodes }), keys);
   }
 
-  async start(): Promise<void> {
+  async start(etcd: object = {}): Promise<void> {
     for (const node of this.cluster.nodes) node.configure({ logLevel: 'info' });
-    this.writeTopology({ etcd: {} });
+    this.writeTopology({ etcd });
     await this.cluster.prepare();
     await this.run('bootstrap', '--yes');
     await this.write(this.keys);

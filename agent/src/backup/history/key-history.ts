@@ -1,4 +1,5 @@
 /** Answers requests for the key history, and connects the log archive to the snapshot schedule. */
+
 import { effectiveQuota, replayObjection } from '@etcd-agent/etcd';
 import { describeResult, type Priority } from '@etcd-agent/platform';
 import {
@@ -14,12 +15,14 @@ import {
   type StoredSnapshot,
 } from '@etcd-agent/protocol';
 import * as z from 'zod';
+import { clientCredentials } from '../../certificates/client-certificate.js';
 import type { Healer } from '../../heal/healer.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { partialPath } from '../../host/file-upload.js';
 import { launcherOf } from '../../host/launcher.js';
 import { runInWorker } from '../../host/worker-process.js';
 import { findRestoreProgram } from '../../member/binary/restore-program.js';
+import { ownEndpoint } from '../../member/own-endpoint.js';
 import type { LogArchive } from '../snapshots/schedule.js';
 import type { SnapshotStore } from '../snapshots/snapshot-store.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
@@ -33,6 +36,7 @@ import type { HistoryJobs } from './worker.js';
 const testedRevisions = 10_000;
 /** Each worker takes memory and CPU from the member. */
 const workersMax = 3;
+const memberMsMax = 5_000;
 
 export class KeyHistory implements LogArchive {
   readonly archiver: Archiver;
@@ -120,7 +124,8 @@ export class KeyHistory implements LogArchive {
     request: Params<AgentMethods, 'history.changes'>,
     signal: AbortSignal,
   ): ReturnType<HistoryJobs['changes']> {
-    const [{ cluster, etcd, hold }, store] = await Promise.all([this.spec(), this.snapshots.store()]);
+    const [spec, store] = await Promise.all([this.spec(), this.snapshots.store()]);
+    const { cluster, etcd, hold } = spec;
     if (hold !== undefined)
       throw new Fault('refused', 'a restore or recovery is in progress', 'coordinator status');
     await Promise.all([this.archiver.flush(), this.host.clock.sleep(commitMs)]);
@@ -130,8 +135,14 @@ export class KeyHistory implements LogArchive {
     const until =
       request.until ??
       (isCurrent && position?.history === history ? { revision: position.sample.revision } : null);
+    const credentials = isCurrent ? await clientCredentials(this.host) : undefined;
     const job = {
       ...request,
+      member: credentials && {
+        ...credentials,
+        endpoint: await ownEndpoint(this.host, spec),
+        deadlineMs: memberMsMax,
+      },
       until,
       history,
       dataDir: history === historyOf(cluster) ? etcd.dataDir : null,
@@ -153,7 +164,12 @@ export class KeyHistory implements LogArchive {
 
   /** The result is deleted when `signal` is aborted. */
   replay(
-    { sha256, uploaded, target }: Params<AgentMethods, 'history.replay'>,
+    {
+      sha256,
+      uploaded,
+      target,
+      prefix,
+    }: Params<AgentMethods, 'history.replay'> & { readonly prefix?: string },
     signal: AbortSignal,
   ): Promise<ResultOf<AgentMethods, 'history.replay'>> {
     return this.withReplay('normal', async (options, store) => {
@@ -167,11 +183,17 @@ export class KeyHistory implements LogArchive {
         ? { ...uploaded, file: partialPath(store.uploadDir, uploaded.sha256) }
         : { logDir: store.logDir };
       const quotaBytes = effectiveQuota((await this.spec()).etcd);
-      const job = { options: { ...options, quotaBytes }, base, log, target };
+      const job = {
+        options: { ...options, ...(prefix === undefined && { quotaBytes }) },
+        base,
+        log,
+        target,
+        prefix,
+      };
       const { path, revision } = await this.run('replay', job, signal).finally(
         () => 'file' in log && this.host.files.remove(log.file),
       );
-      const name = `replayed-rev${revision}-${this.host.chance.uuid().slice(0, 8)}.snapshot.db`;
+      const name = `${prefix === undefined ? 'replayed' : 'partial'}-rev${revision}-${this.host.chance.uuid().slice(0, 8)}.snapshot.db`;
       const snapshot = await store.add(path, {
         name,
         at: this.host.clock.now().toISOString(),

@@ -5,7 +5,13 @@ import type { Recoverable, ReplayTarget } from '@etcd-agent/protocol';
 import { enableOptimizer, serveJob } from '../../host/worker-process.js';
 import { type Base, listSegments, readSegments, readTimeline } from './archive/layout.js';
 import { listChanges } from './changes/list-changes.js';
-import { convertToSnapshot, type ReplayOptions, readUploadedSegments, replay } from './replay/replay.js';
+import {
+  convertToSnapshot,
+  type ReplayOptions,
+  readUploadedSegments,
+  reduceToPrefix,
+  replay,
+} from './replay/replay.js';
 
 const historyJobs = { ranges, resolve, changes: listChanges, replay: replayToSnapshot };
 export type HistoryJobs = typeof historyJobs;
@@ -55,9 +61,17 @@ interface ReplayJob {
   readonly base: Pick<Base, 'file' | 'index' | 'history'>;
   readonly log: { readonly logDir: string } | { readonly file: string; readonly sha256: string };
   readonly target: ReplayTarget;
+  /** In base64. If set, the result needs only the keys with this prefix. */
+  readonly prefix?: string | undefined;
 }
 
-async function replayToSnapshot({ options, base, log, target }: ReplayJob): ReturnType<typeof replay> {
+async function replayToSnapshot({
+  options,
+  base,
+  log,
+  target,
+  prefix,
+}: ReplayJob): ReturnType<typeof replay> {
   const { history, index } = base;
   if ('file' in log && (await sha256OfFile(log.file)) !== log.sha256)
     throw new Error('the uploaded log is incomplete');
@@ -66,6 +80,7 @@ async function replayToSnapshot({ options, base, log, target }: ReplayJob): Retu
       ? readUploadedSegments(log.file, history)
       : readSegments(log.logDir, history, unbrokenAfter(await listSegments(log.logDir, history), index));
   const result = await replay(options, base, segments, target);
+  if (prefix !== undefined) await reduceToPrefix(result.path, Buffer.from(prefix, 'base64'));
   await convertToSnapshot(result.path);
   return result;
 }

@@ -7,8 +7,8 @@
  */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { BoltError, checksumBackend, lastTransaction } from '@etcd-agent/etcd';
-import { PartialFile } from '@etcd-agent/platform';
+import { BoltError, checkPages, lastTransaction } from '@etcd-agent/etcd';
+import { PartialFile, withFileReader } from '@etcd-agent/platform';
 import { Fault, type StoredSnapshot } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { SnapshotStore } from './snapshot-store.js';
@@ -27,7 +27,7 @@ export async function copyDatabase(
   store: SnapshotStore,
   dataDir: string,
 ): Promise<StoredSnapshot> {
-  const { files, clock } = host;
+  const { clock } = host;
   await store.prepare();
   const path = join(dataDir, 'member', 'snap', 'db');
   for (let tries = 0; tries < triesMax; tries += 1) {
@@ -37,7 +37,7 @@ export async function copyDatabase(
       if (!(await copyOneTransaction(host, path, growing))) continue;
       await growing.sync();
       // Validate every page before relying on the copy.
-      await checksumBackend((offset, length) => files.readRange(growing.part, offset, length));
+      await withFileReader(growing.part, checkPages);
       const { sha256 } = await store.verify(growing.part);
       const known = await store.find(sha256);
       if (known !== undefined) return known;

@@ -5,10 +5,11 @@
  * Snapshots from before a restore, undo or recovery do not count, so a new one follows each of those at once.
  */
 
+import { DateCheck } from '../uploads/date-check.js';
 import { EtcdError, ownKeyPrefix } from '@etcd-agent/etcd';
 import type { Priority } from '@etcd-agent/platform';
 import type { MemberSpec, SnapshotPolicy, SnapshotScheduleView, StoredSnapshot } from '@etcd-agent/protocol';
-import { Fault, isFromFuture } from '@etcd-agent/protocol';
+import { Fault } from '@etcd-agent/protocol';
 import type { Assessment } from '../../heal/assessment.js';
 import type { Healer } from '../../heal/healer.js';
 import { isAnyDefragmenting } from '../../heal/plan/maintenance/maintenance-scope.js';
@@ -63,6 +64,7 @@ export class SnapshotSchedule {
   private delayMs = observeMsMax;
   private readonly rounds = new Mutex();
   private readonly startedMs: number;
+  private readonly dates: DateCheck;
   private failures = 0;
   private failedMs = 0;
   /** The number of consecutive snapshots that were taken early because of a gap in the log. */
@@ -83,6 +85,7 @@ export class SnapshotSchedule {
     private readonly archive: LogArchive,
     private readonly budget: SpaceBudget,
   ) {
+    this.dates = new DateCheck(host.clock);
     this.startedMs = host.clock.monotonicMs();
   }
 
@@ -291,7 +294,7 @@ export class SnapshotSchedule {
   private isMisdated(): boolean {
     return (
       this.newestVerified !== undefined &&
-      isFromFuture(this.newestVerified.at, this.host.clock.now().getTime())
+      this.dates.isMisleading(this.newestVerified.at)
     );
   }
 

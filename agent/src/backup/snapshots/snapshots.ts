@@ -1,6 +1,6 @@
 /** Handles snapshot requests on this host, one long-running task at a time. */
 
-import type { Priority } from '@etcd-agent/platform';
+import { type Priority, syncFile } from '@etcd-agent/platform';
 import {
   type BinaryPiece,
   Fault,
@@ -25,7 +25,9 @@ import { removeTestRestores, testRestore } from './test-restore.js';
 
 /** Size of one WAL segment. A restore needs this much disk space in addition to the size of the database. */
 const walBytes = 64 * 1024 ** 2;
-const collectEveryBytes = 16 * pieceBytesMax;
+const collectEveryBytes = 32 * pieceBytesMax;
+/** Bounds the unwritten data that could delay etcd's syncs. The checksum detects a part that a power cut has lost. */
+const syncEveryBytes = 32 * pieceBytesMax;
 
 /**
  * Options for restoring a snapshot stored on this host. The SHA-256 checksum that identifies the snapshot is passed
@@ -79,7 +81,7 @@ export class Snapshots {
   async receivePiece(piece: Piece | BinaryPiece): Promise<{ received: number }> {
     const { uploadDir } = await this.store();
     return this.task.run('receiving a snapshot', async () => ({
-      received: await receivePiece(this.host.files, uploadDir, piece),
+      received: await receivePiece(this.host.files, uploadDir, piece, syncEveryBytes),
     }));
   }
 
@@ -223,6 +225,7 @@ export class Snapshots {
       at: clock.now().toISOString(),
       origin: 'received',
     } as const;
+    await syncFile(part);
     try {
       return await store.add(part, about, sha256);
     } catch (error) {

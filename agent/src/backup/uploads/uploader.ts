@@ -3,10 +3,10 @@
  * shares no lock with healing or the snapshot schedule, and all network traffic is in a worker process.
  */
 
+import { DateCheck } from './date-check.js';
 import { createHash } from 'node:crypto';
 import {
   Fault,
-  isFromFuture,
   type MemberSpec,
   type StoredSnapshot,
   type UploadConfig,
@@ -42,6 +42,7 @@ export class Uploader {
   /** Kills the running worker when the agent stops or the configuration changes. */
   private worker = new AbortController();
   private readonly loop = new Loop();
+  private readonly dates: DateCheck;
   private failures = 0;
   private readonly reported = { upload: '', prune: '', renewal: '' };
 
@@ -49,6 +50,7 @@ export class Uploader {
     private readonly host: UploadHost,
     private readonly parts: Parts,
   ) {
+    this.dates = new DateCheck(host.clock);
     this.store = new UploadStore(host);
   }
 
@@ -58,7 +60,9 @@ export class Uploader {
         // A crash can leave the credentials behind after a spec without a destination was stored.
         await this.configure();
         void this.renew();
-        await this.attempt();
+        const result = await this.attempt();
+        // A clock step is noticed only after the first check of a date.
+        if (result?.kind === 'uploaded') this.dates.isMisleading(result.snapshot.takenAt);
       },
       delayMs: () =>
         this.failures === 0 ? retryMsMax : Math.min(retryMsMin * 2 ** (this.failures - 1), retryMsMax),
@@ -109,7 +113,7 @@ export class Uploader {
     if (config === undefined) return { config: null, newest: null, failure: null };
     const { newest, failure } = progressAt(config, await this.store.progress());
     const isCurrent = (at: string) =>
-      !this.parts.isDiscarded(at) && !isFromFuture(at, this.host.clock.now().getTime());
+      !this.parts.isDiscarded(at) && !this.dates.isMisleading(at);
     return {
       config: { sha256: digestOf(config), settings: config.settings },
       newest: newest !== null && isCurrent(newest.takenAt) ? newest : null,

@@ -43,7 +43,8 @@ export async function openEvents({ files, clock, log, path }: Options): Promise<
   async function append(text: string): Promise<void> {
     if (bytes + text.length > fileBytesMax) {
       await files.remove(former);
-      await files.move(path, former);
+      // An operator may have deleted the file to free space.
+      if (await files.exists(path)) await files.move(path, former);
       bytes = 0;
     }
     await files.appendDurable(path, text, { mode: 0o600 });

@@ -19,5 +19,6 @@ export const historyHandlers: Handlers<HistoryMethods, CallContext> = {
     return { changes: changes.map(({ leased: _, ...change }) => change), more, historyAfter };
   },
   'history.changes': (params, context) => context.keyHistory.changes(params, onDisconnect(context)),
+  'history.replayKeys': (params, context) => context.keyHistory.replay(params, onDisconnect(context)),
   'history.replay': (params, context) => context.keyHistory.replay(params, onDisconnect(context)),
 };

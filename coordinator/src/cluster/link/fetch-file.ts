@@ -7,6 +7,8 @@ import { Failure } from '../../base/failure.js';
 import type { NodeLink } from './dial-node.js';
 
 const pieceMsMax = 60_000;
+/** Hides the round trip, and fills less than half of the agent's send queue. On a slow link, pongs wait behind these. */
+const readsAhead = 3;
 
 /** Downloads a snapshot to `path`. If its checksum does not match `sha256`, deletes the download and throws Failure. */
 export async function fetchSnapshot(
@@ -43,14 +45,29 @@ export function checksumMismatch(link: NodeLink, sha256: string): Failure {
 
 /** Streams a snapshot from an agent. The caller must verify the checksum. */
 export async function* snapshotChunks(link: NodeLink, sha256: string): AsyncGenerator<Uint8Array> {
-  let isBinary = true;
+  const read = (offset: number) =>
+    link.call('snapshot.readBinary', { sha256, offset }, readsAhead * pieceMsMax);
+  const first = await ignoreUnknownMethod(read(0));
+  if (first === undefined) return yield* base64Chunks(link, sha256);
+  const chunkBytes = first.attachment.length;
+  if (chunkBytes === 0) return;
+  const pending = [Promise.resolve(first)];
+  for (let offset = chunkBytes; pending.length > 0; ) {
+    for (; offset < first.bytes && pending.length < readsAhead; offset += chunkBytes) {
+      const reading = read(offset);
+      // The error is thrown when this chunk's turn comes, unless the caller has stopped by then.
+      reading.catch(() => {});
+      pending.push(reading);
+    }
+    yield (await pending.shift()!).attachment;
+  }
+}
+
+/** For agents that cannot send binary frames. */
+async function* base64Chunks(link: NodeLink, sha256: string): AsyncGenerator<Uint8Array> {
   for (let offset = 0, bytes = 1; offset < bytes; ) {
-    const binary = isBinary
-      ? await ignoreUnknownMethod(link.call('snapshot.readBinary', { sha256, offset }, pieceMsMax))
-      : undefined;
-    if (binary === undefined) isBinary = false;
-    const answer = binary ?? (await link.call('snapshot.read', { sha256, offset }, pieceMsMax));
-    const data = 'piece' in answer ? Buffer.from(answer.piece.data, 'base64') : answer.attachment;
+    const answer = await link.call('snapshot.read', { sha256, offset }, pieceMsMax);
+    const data = Buffer.from(answer.piece.data, 'base64');
     if (data.length === 0) return;
     yield data;
     bytes = answer.bytes;

@@ -1,14 +1,13 @@
 /**
  * Reads an etcd database (`member/snap/db` or a snapshot) without running etcd. Extracts the revision, consistent index
- * and members, and computes the checksum that `etcdctl snapshot status` prints. Supports etcd 3.3 through 3.6.
+ * and members. Supports etcd 3.3 through 3.6.
  *
  * The results may not reflect a stopped member's last writes, because the database can lag the WAL by up to 100 ms.
  */
 import type { Alarm, Member } from '../client/admin.js';
 import { type MemberId, memberId, memberIdFromUint64 } from '../ids.js';
 import { FieldReader, Malformed } from '../protobuf.js';
-import { type BoltBucket, BoltError, BoltFile, decodeBucket, lastTransaction, type ReadAt } from './bolt.js';
-import { crc32c } from './crc32c.js';
+import { type BoltBucket, BoltError, BoltFile, lastTransaction, type ReadAt } from './bolt.js';
 
 /** Summary of an etcd database file. All numbers are uint64 values stored as decimal strings. */
 export interface Backend {
@@ -75,37 +74,6 @@ async function readParts(readAt: ReadAt): Promise<Backend> {
     clusterVersion: await clusterVersionIn(file),
     alarms: await alarmsIn(file),
   };
-}
-
-/** The values that `etcdctl snapshot status` reports for the same file. */
-export interface BackendChecksum {
-  /** CRC-32C of all bucket names, keys and values. */
-  readonly hash: number;
-  /** The total number of entries across all buckets. In etcd 3.6 and later, etcdutl counts only live keys instead. */
-  readonly totalKeys: number;
-  readonly revision: string;
-}
-
-/**
- * Computes the database checksum by reading the whole file, which takes a few seconds per gigabyte. Throws {@link
- * BoltError} if the file is damaged.
- */
-export async function checksumBackend(readAt: ReadAt): Promise<BackendChecksum> {
-  const file = await BoltFile.open(readAt);
-  let hash = 0;
-  let totalKeys = 0;
-  let revision = 0n;
-  for await (const bucket of file.entries(file.root)) {
-    if (!bucket.isBucket) throw new BoltError('found a key that belongs to no bucket');
-    hash = crc32c(bucket.key, hash);
-    const isKeys = Buffer.from(bucket.key).toString() === 'key';
-    for await (const { key, value } of file.entries(decodeBucket(bucket))) {
-      hash = crc32c(value, crc32c(key, hash));
-      totalKeys += 1;
-      if (isKeys) revision = revisionOf(key);
-    }
-  }
-  return { hash, totalKeys, revision: String(revision) };
 }
 
 /** Whether the database records the removal of a member. */

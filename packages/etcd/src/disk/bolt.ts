@@ -97,6 +97,25 @@ export class BoltFile {
     }
   }
 
+  /** Like `entries`, but several times faster, because it does not wait between the entries of a page. */
+  async forEach(bucket: BoltBucket, visit: (entry: BoltEntry) => void): Promise<void> {
+    let previous: Uint8Array | undefined;
+    const path = [{ page: await this.pageOf(bucket), at: 0 }];
+    for (let top = path.at(-1); top !== undefined; top = path.at(-1)) {
+      if (path.length > depthMax) throw tooDeep();
+      const { page, at } = top;
+      top.at += 1;
+      if (at >= page.count) path.pop();
+      else if (page.isLeaf) {
+        const entry = page.entry(at);
+        if (previous !== undefined && Buffer.compare(previous, entry.key) >= 0)
+          throw new BoltError('keys are out of order');
+        previous = entry.key;
+        visit(entry);
+      } else path.push({ page: await this.page(page.child(at)), at: 0 });
+    }
+  }
+
   /** Yields the entries whose keys are above `key` in ascending order (1), or below it in descending order (-1). */
   async *entriesBeyond(bucket: BoltBucket, key: Uint8Array, direction: 1 | -1): AsyncGenerator<BoltEntry> {
     const cursorIn = (page: Page) => ({ page, at: Math.max(0, page.lastNotAbove(key)) });
@@ -209,6 +228,11 @@ export class BoltFile {
 /** Returns the ID of the last committed transaction, in decimal. Compare two results to detect a write to the file. */
 export async function lastTransaction(readAt: ReadAt): Promise<string> {
   return String((await readMeta(readAt)).transaction);
+}
+
+/** Reads every page. Throws {@link BoltError} if one is invalid. */
+export async function checkPages(readAt: ReadAt): Promise<void> {
+  await (await BoltFile.open(readAt)).check(() => false);
 }
 
 /** Decodes a nested bucket from its entry in the parent bucket. */

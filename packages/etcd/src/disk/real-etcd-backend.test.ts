@@ -6,8 +6,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { makeCertificates, type TestCertificates } from '../real-etcd/certificates.js';
 import { newMembers, RealMember, waitForHealthyMember } from '../real-etcd/cluster.js';
 import { etcdBinary, freePorts, presentVersions } from '../real-etcd/processes.js';
-import { checksumBackend, readBackend } from './backend.js';
-import { BoltError, type ReadAt } from './bolt.js';
+import { readBackend } from './backend.js';
+import { BoltError, BoltFile, checkPages, decodeBucket, type ReadAt } from './bolt.js';
+import { crc32c } from './crc32c.js';
 
 const root = mkdtempSync(join(tmpdir(), 'real-etcd-backend-'));
 let certificates: TestCertificates;
@@ -81,7 +82,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
         const damaged = Buffer.from(bytes);
         for (let at = 0; at < 200; at++)
           damaged[8192 + ((round * 7919 + at * 104_729) % 60_000)] = (round * 31 + at) & 255;
-        for (const read of [readBackend, checksumBackend]) {
+        for (const read of [readBackend, checksumBackend, checkPages]) {
           try {
             await read(readAtOf(damaged));
           } catch (error) {
@@ -114,4 +115,23 @@ async function waitUntilFlushed(path: string, revision: string): Promise<void> {
 
 function readAtOf(bytes: Uint8Array): ReadAt {
   return async (offset, length) => bytes.subarray(offset, offset + length);
+}
+
+/** Computes what `etcdutl snapshot status` prints, which shows that the parser reads every entry. */
+async function checksumBackend(readAt: ReadAt) {
+  const file = await BoltFile.open(readAt);
+  let hash = 0;
+  let totalKeys = 0;
+  let revision = 0n;
+  for await (const bucket of file.entries(file.root)) {
+    if (!bucket.isBucket) throw new BoltError('found a key that belongs to no bucket');
+    hash = crc32c(bucket.key, hash);
+    const isKeys = Buffer.from(bucket.key).toString() === 'key';
+    for await (const { key, value } of file.entries(decodeBucket(bucket))) {
+      hash = crc32c(value, crc32c(key, hash));
+      totalKeys += 1;
+      if (isKeys) revision = Buffer.from(key).readBigUInt64BE();
+    }
+  }
+  return { hash, totalKeys, revision: String(revision) };
 }

@@ -65,23 +65,23 @@ async function scan(
 ) {
   const index: Index = new Map();
   let bytes = 0;
-  for await (const { key: revision, value, valueOffset } of file.entries(bucket)) {
-    if (until !== undefined && Buffer.from(revision).readBigUInt64BE() > BigInt(until)) break;
+  await file.forEach(bucket, ({ key: revision, value, valueOffset }) => {
+    if (until !== undefined && Buffer.from(revision).readBigUInt64BE() > BigInt(until)) return;
     const stored = decode(value);
     const key = latin1(stored.key);
-    if (key < from || (end !== undefined && key >= end)) continue;
+    if (key < from || (end !== undefined && key >= end)) return;
     const sizeBefore = index.size;
     if (revision.length === tombstoneBytes || select?.(key, stored.lease) === false) index.delete(key);
     else index.set(key, { offset: valueOffset, length: value.length });
     bytes += (index.size - sizeBefore) * (key.length + entryBytes);
-    if (bytes <= bytesMax || index.size < 2) continue;
+    if (bytes <= bytesMax || index.size < 2) return;
     const dropped = [...index.keys()].sort().slice(Math.floor(index.size * 0.75));
     for (const each of dropped) {
       index.delete(each);
       bytes -= each.length + entryBytes;
     }
     end = dropped[0];
-  }
+  });
   return { index, end };
 }
 

@@ -78,7 +78,7 @@ export function withOverlay(
 }
 
 /** The leaf may span several pages. bbolt splits it when it next writes to it. */
-function encodeLeaf(entries: readonly NewEntry[], id: number, pageBytes: number): Buffer {
+export function encodeLeaf(entries: readonly NewEntry[], id: number, pageBytes: number): Buffer {
   if (entries.length > entriesMax) throw new BoltError(`cannot add ${entries.length} entries to one page`);
   let dataOffset = pageHeadBytes + entries.length * elementBytes;
   const usedBytes = entries.reduce((sum, { key, value }) => sum + key.length + value.length, dataOffset);

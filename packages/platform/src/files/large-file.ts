@@ -3,18 +3,27 @@
  * at it. See the `Files` interface for other disk operations.
  */
 import { createHash } from 'node:crypto';
-import { constants } from 'node:fs';
+import { constants, readSync } from 'node:fs';
 import { open, readlink, rename, symlink, unlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { asFileError, errnoOf, missingAsUndefined } from './file-error.js';
 import { syncDirectory } from './fsync.js';
+
+const blockMsMax = 20;
 
 /**
  * Appends a chunk of an upload and syncs it to disk. Writes nothing unless the file is exactly `offset` bytes long.
  * Returns the file's resulting size in either case. The parent directory is not synced: if a new file is lost in a
  * crash, the sender simply uploads it again.
+ * @param syncEveryBytes if set, only a chunk that reaches a multiple of it is synced, so the caller must sync the end
  */
-export function appendAt(path: string, offset: number, bytes: Uint8Array): Promise<number> {
+export function appendAt(
+  path: string,
+  offset: number,
+  bytes: Uint8Array,
+  syncEveryBytes = 1,
+): Promise<number> {
   return asFileError('write', path, async () => {
     const flags = constants.O_RDWR | constants.O_CREAT | constants.O_NOFOLLOW;
     const handle = await open(path, flags, 0o600);
@@ -26,7 +35,7 @@ export function appendAt(path: string, offset: number, bytes: Uint8Array): Promi
           const { bytesWritten } = await handle.write(bytes, done, bytes.length - done, offset + done);
           done += bytesWritten;
         }
-        await handle.datasync();
+        if ((offset % syncEveryBytes) + bytes.length >= syncEveryBytes) await handle.datasync();
       } catch (error) {
         // Roll back a partial write (caused by a full disk, for example) so that it is not mistaken for a complete
         // chunk.
@@ -38,6 +47,33 @@ export function appendAt(path: string, offset: number, bytes: Uint8Array): Promi
       await handle.close();
     }
   });
+}
+
+export function syncFile(path: string): Promise<void> {
+  return asFileError('write', path, async () => {
+    const handle = await open(path, 'r');
+    await handle.datasync().finally(() => handle.close());
+  });
+}
+
+/**
+ * Opens a file for many small reads. They are synchronous, because the thread pool would take longer than a read, but they
+ * regularly yield to the event loop.
+ */
+export async function withFileReader<T>(
+  path: string,
+  use: (readAt: (offset: number, length: number) => Promise<Uint8Array>) => Promise<T>,
+): Promise<T> {
+  const handle = await asFileError('read', path, () => open(path, 'r'));
+  let yieldedMs = performance.now();
+  return use(async (offset, length) => {
+    if (performance.now() - yieldedMs > blockMsMax) {
+      await setImmediate();
+      yieldedMs = performance.now();
+    }
+    const buffer = Buffer.allocUnsafe(length);
+    return buffer.subarray(0, readSync(handle.fd, buffer, 0, length, offset));
+  }).finally(() => handle.close());
 }
 
 /** Returns the file's SHA-256 checksum in lowercase hex. */

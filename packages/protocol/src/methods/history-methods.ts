@@ -126,6 +126,13 @@ const logQuerySchema = z.strictObject({
   values: z.boolean(),
 });
 
+const replaySchema = z.strictObject({
+  sha256: sha256Schema,
+  uploaded: z.strictObject({ history: historySchema, index: count, sha256: sha256Schema }).optional(),
+  target: replayTargetSchema,
+});
+const replayedSchema = z.strictObject({ snapshot: storedSnapshotSchema, revision: count });
+
 export const historyMethods = defineMethods({
   /** Answers from memory. `archive` is null unless the spec has `snapshots.continuous`. */
   'peer.archive': {
@@ -163,13 +170,11 @@ export const historyMethods = defineMethods({
    * Replays the log onto a stored snapshot. The result is stored until the caller disconnects. `uploaded` names segments
    * that were sent with `snapshot.begin`, and the raft index of the snapshot; otherwise, this host's archive is used.
    */
-  'history.replay': {
+  'history.replay': { roles: ['coordinator'], params: replaySchema, result: replayedSchema },
+  /** Like `history.replay`, but the result has only the keys with a prefix. Requires level 11. */
+  'history.replayKeys': {
     roles: ['coordinator'],
-    params: z.strictObject({
-      sha256: sha256Schema,
-      uploaded: z.strictObject({ history: historySchema, index: count, sha256: sha256Schema }).optional(),
-      target: replayTargetSchema,
-    }),
-    result: z.strictObject({ snapshot: storedSnapshotSchema, revision: count }),
+    params: replaySchema.extend({ prefix: logQuerySchema.shape.prefix }),
+    result: replayedSchema,
   },
 });

@@ -1,9 +1,11 @@
 /** Lists key changes from the member's database, and then from ever older replays of the archive. */
-import { closeSync, openSync, readSync } from 'node:fs';
+
 import { join } from 'node:path';
 import {
+  allocatedBytes,
   applicationKeyRanges,
   compactedRevision,
+  type EtcdConnection,
   isCompaction,
   isInRange,
   type KeyRange,
@@ -18,23 +20,24 @@ import {
   type StoredChange,
   samplesAround,
   scanStoredChanges,
-  scanStoredRecords,
   unbrokenAfter,
   WalEntryReader,
 } from '@etcd-agent/etcd';
+import { withFileReader } from '@etcd-agent/platform';
 import type { AgentMethods, KeyChange, Params, ResultOf } from '@etcd-agent/protocol';
 import { walFiles } from '../../../member/data/wal-files.js';
 import { walPathOf } from '../../../member/data/wal-links.js';
 import { type Base, listSegments, readSegments, readTimeline } from '../archive/layout.js';
 import { type ReplayOptions, replay } from '../replay/replay.js';
+import { LeaseCounter } from './lease-counter.js';
 import { Authors } from './plan/authors.js';
 import { ChangeList, describeRow } from './plan/change-list.js';
-import { LeasedDeletes } from './plan/leased-deletes.js';
 
 export interface ChangesJob extends Params<AgentMethods, 'history.log'> {
   readonly history: string;
   /** Null if a restore has abandoned the history, so that only the archive has it. */
   readonly dataDir: string | null;
+  readonly member?: EtcdConnection | undefined;
   readonly logDir: string;
   readonly timelineDir: string;
   /** If set, the search continues in the archive. */
@@ -54,12 +57,14 @@ export async function listChanges(job: ChangesJob): Promise<ResultOf<AgentMethod
   const prefix = Buffer.from(job.prefix, 'base64');
   const ranges = applicationKeyRanges([prefixRange(prefix)]);
   const list = new ChangeList(job.limit, samples);
-  const scan = (path: string, last: number) =>
-    withFile(path, (readAt) => addChanges(list, readAt, ranges, after, last));
+  const scan = (path: string, last: number, member?: EtcdConnection) =>
+    withFileReader(path, (readAt) => addChanges(list, readAt, ranges, { after, until: last }, member));
 
   const database = job.dataDir === null ? null : join(job.dataDir, 'member', 'snap', 'db');
   let floor =
-    database === null ? Math.min(until, archiveEnd(archive!.bases, segments)) : await scan(database, until);
+    database === null
+      ? Math.min(until, archiveEnd(archive!.bases, segments))
+      : await scan(database, until, job.member);
   for (const base of archive?.bases.toReversed() ?? []) {
     if (floor === undefined || floor <= after) break;
     const chain = unbrokenAfter(segments, base.index);
@@ -90,7 +95,7 @@ export async function listChanges(job: ChangesJob): Promise<ResultOf<AgentMethod
     changes,
     more: more || changes.length < rows.length,
     historyAfter: floor === undefined || floor <= after ? null : { revision: floor, at: timeOf(floor) },
-    compacted: database === null ? null : await withFile(database, compactedRevision),
+    compacted: database === null ? null : await withFileReader(database, compactedRevision),
   };
 }
 
@@ -113,36 +118,20 @@ function revisionBounds(
 }
 
 /** Returns the revision after which the file's history is complete, or undefined if no older change is needed. */
-function addChanges(
+async function addChanges(
   list: ChangeList,
   readAt: ReadAt,
   ranges: readonly KeyRange[],
-  after: number,
-  until: number,
+  { after, until }: { readonly after: number; readonly until: number },
+  member: EtcdConnection | undefined,
 ): Promise<number | undefined> {
   const isSelected = ({ key }: StoredChange) => ranges.some((range) => isInRange(key, range));
-  const leased = new LeasedDeletes();
-  let hasReadLeases = false;
+  const leases = new LeaseCounter(readAt, isSelected, member, await allocatedBytes(readAt));
   return scanStoredChanges(readAt, until, async (change) => {
     if (change.revision <= after) return false;
     if (!isSelected(change)) return true;
-    // This reads all older records, so it is postponed until there is a delete.
-    if (change.operation === 'delete' && !hasReadLeases) {
-      await scanStoredRecords(readAt, change.revision, (each) => isSelected(each) && leased.add(each));
-      hasReadLeases = true;
-    }
-    return list.add(change, leased.at(change.revision));
-  });
-}
-
-/** Synchronous reads are short enough to fit between two of etcd's commits. */
-async function withFile<T>(path: string, use: (readAt: ReadAt) => Promise<T>): Promise<T> {
-  const descriptor = openSync(path, 'r');
-  const readAt = async (offset: number, length: number) => {
-    const buffer = Buffer.allocUnsafe(length);
-    return buffer.subarray(0, readSync(descriptor, buffer, 0, length, offset));
-  };
-  return use(readAt).finally(() => closeSync(descriptor));
+    return list.add(change, change.operation === 'delete' ? await leases.at(change.revision) : 0);
+  }).finally(() => leases.close());
 }
 
 async function* withoutCompactions(segments: AsyncIterable<Segment>): AsyncGenerator<Segment> {

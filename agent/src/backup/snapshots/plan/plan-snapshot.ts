@@ -37,7 +37,7 @@ export interface SnapshotSituation {
   readonly freeBytes: number;
   /** The size of the history that the disk budget would delete for a snapshot. */
   readonly reclaimableBytes?: number;
-  /** Whether this host's newest snapshot is dated in the future. It would look recent when that date arrives. */
+  /** Whether this host's newest snapshot looks more recent than it is, because of a wrong clock. */
   readonly isMisdated?: boolean;
   /** The size of the `supersededSnapshots`, which becomes available to the test restore. */
   readonly supersededBytes?: number;
@@ -101,7 +101,7 @@ export function planSnapshot(situation: SnapshotSituation): SnapshotDecision {
   if (shortage !== undefined) return wait(shortage, true);
   if (needsBase) return { kind: 'take', why: 'the archived log on this host has no snapshot to start from' };
   if (situation.isMisdated)
-    return { kind: 'take', why: "this host's newest snapshot is dated in the future" };
+    return { kind: 'take', why: "the clock was set back after this host's newest snapshot" };
   const before = peers.filter((peer) => peer.eligible && ranksBefore(peer, me, policy));
   const slotMs = newest === undefined && isRestored ? 0 : policy.everyMs / precedenceShare;
   const turnMs = Math.min(Math.max(slotMs, precedenceMsMin), precedenceMsMax) * before.length;

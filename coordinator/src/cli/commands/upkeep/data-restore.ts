@@ -14,6 +14,7 @@ import { withSnapshotArgument } from '../../../operations/backup/snapshots/sourc
 import { declined, runChange } from '../../../operations/runner/run-change.js';
 import { withDeletionSource } from '../../../operations/upkeep/history/deletion-source.js';
 import { findLiveRevision } from '../../../operations/upkeep/history/live-revision.js';
+import { parseEscapedKey } from '../../../operations/upkeep/keys/key-text.js';
 import { type KeyState, keyStates } from '../../../operations/upkeep/keys/plan/restore-plan.js';
 import {
   type Comparison,
@@ -58,8 +59,11 @@ export async function dataRestore(context: CommandContext, flags: Options<'data 
   const cluster = await openCluster(context.stateDir);
   const access = { recoveryFile, credentialsFile };
   if (deleted !== undefined)
-    return withDeletionSource(context, cluster, { deleted, from, ...access }, (source) =>
-      restoreKeys(context, { prefix, source, overwrite, deleted }, flags),
+    return withDeletionSource(
+      context,
+      cluster,
+      { deleted, prefix: parseEscapedKey(prefix), from, ...access },
+      (source) => restoreKeys(context, { prefix, source, overwrite, deleted }, flags),
     );
   if (until !== undefined) {
     const live = from === undefined ? await findLiveRevision(context, cluster, until) : undefined;
@@ -72,7 +76,7 @@ export async function dataRestore(context: CommandContext, flags: Options<'data 
     return withPointInTime(
       context,
       cluster,
-      { until, argument: from, option: '--from', ...access },
+      { until, argument: from, option: '--from', prefix: parseEscapedKey(prefix), ...access },
       ({ name, path, ...resolved }) =>
         restoreKeys(
           context,

@@ -18,6 +18,8 @@ export interface UntilRequest {
   readonly argument: string | undefined;
   /** The option that takes the snapshot, if it is not positional. */
   readonly option?: '--from';
+  /** If set, the replayed file may lack all other keys. */
+  readonly prefix?: Uint8Array;
   /** Set by a dry run, whose suggested command must select the same state later. */
   readonly isRepeatable?: boolean;
   readonly recoveryFile?: string | undefined;

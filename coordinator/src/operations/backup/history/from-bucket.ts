@@ -1,4 +1,5 @@
 /** Replays the log in the bucket. Only the coordinator has the key, so it decrypts everything and sends it to an agent. */
+
 import { stat } from 'node:fs/promises';
 import { isOffsiteError } from '@etcd-agent/offsite/formats';
 import { sha256OfFile } from '@etcd-agent/platform';
@@ -8,6 +9,7 @@ import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { Reached } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
+import { followTask } from '../../../cluster/link/follow-task.js';
 import { openLocalFile, sendFile } from '../../../cluster/link/send-file.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { type BucketSnapshots, listBucket } from '../snapshots/sources/bucket-snapshots.js';
@@ -17,7 +19,7 @@ import { type LocatedSnapshot, withPlaintext } from '../snapshots/sources/locate
 import { BucketLog } from './bucket-log.js';
 import { findSource, olderBaseAdvice, type ReadSegment, type Search, type Source } from './bucket-source.js';
 import { type UntilRequest, withUntil } from './failures.js';
-import { onFirstThatWorks, type Replayed } from './from-hosts.js';
+import { onFirstThatWorks, type Replayed, requestReplay } from './from-hosts.js';
 
 const limits = { idleMs: 15_000, attempts: 3 };
 const concurrentReads = 8;
@@ -54,11 +56,7 @@ export async function replayFromBucket(
       await link.call('snapshot.verify', { sha256, trial: false }, historyLimits.replayMsMax);
       const uploaded = { history, index, sha256: await sha256OfFile(logPath) };
       await send(link, logPath, uploaded.sha256);
-      const replayed = await link.call(
-        'history.replay',
-        { sha256, uploaded, target: point.target },
-        historyLimits.replayMsMax,
-      );
+      const replayed = await requestReplay(link, { sha256, uploaded, target: point.target }, request);
       const end = { revision: replayed.revision, index: source.chain.at(-1)?.last ?? index };
       const target = point.target === 'end' ? end : point.target;
       return { ...replayed, link, base: argument, point: { ...point, target }, warnings };
@@ -72,8 +70,8 @@ export async function replayFromBucket(
         context,
         links.map((link) => ({ link })),
         ({ link }) =>
-          progress.phase(`Replay the log on ${link.nodeAddress.name}`, () =>
-            replayOn(link, basePath, logPath),
+          progress.phase(`Replay the log on ${link.nodeAddress.name}`, (report) =>
+            followTask(link, report, replayOn(link, basePath, logPath)),
           ),
       ),
     ),

@@ -1,7 +1,13 @@
 /** Replays the log that a host has archived. If one host's archive is unusable, the next one is tried. */
 
 import { existsSync } from 'node:fs';
-import { type AgentMethods, historyLimits, ignoreUnknownMethod, type ResultOf } from '@etcd-agent/protocol';
+import {
+  type AgentMethods,
+  historyLimits,
+  ignoreUnknownMethod,
+  type Params,
+  type ResultOf,
+} from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
@@ -79,8 +85,7 @@ export async function replayOnHosts(
     const { target } = point;
     const replayed = await progress.phase(
       `Replay revisions ${from.revision} to ${(target === 'end' ? until : target).revision} on ${where}`,
-      (report) =>
-        followTask(link, report, link.call('history.replay', { sha256, target }, historyLimits.replayMsMax)),
+      (report) => followTask(link, report, requestReplay(link, { sha256, target }, request)),
     );
     if (replayed.revision < revisionMin)
       throw new Failure({
@@ -94,6 +99,21 @@ export async function replayOnHosts(
       point: { resolvedMs: target === 'end' ? Date.parse(until.at) : undefined, ...point },
     };
   });
+}
+
+/** An older agent cannot select keys, and returns the whole database instead. */
+export async function requestReplay(
+  link: NodeLink,
+  params: Params<AgentMethods, 'history.replay'>,
+  request: Pick<UntilRequest, 'prefix'>,
+): Promise<ResultOf<AgentMethods, 'history.replay'>> {
+  const { keyBytesMax, replayMsMax } = historyLimits;
+  const prefix = Buffer.from(request.prefix ?? []).toString('base64', 0, keyBytesMax);
+  const selected =
+    prefix === ''
+      ? undefined
+      : await ignoreUnknownMethod(link.call('history.replayKeys', { ...params, prefix }, replayMsMax));
+  return selected ?? link.call('history.replay', params, replayMsMax);
 }
 
 /** Prints a warning for each host that failed, or throws Failure if all of them did. */

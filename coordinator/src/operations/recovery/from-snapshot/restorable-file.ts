@@ -36,9 +36,10 @@ export async function readRestorable(name: string): Promise<RestorableFile> {
   const file = await checkSnapshotFile(name, (chunk) => {
     if (isKubernetes) return;
     // Prepend the end of the previous chunk, because a key may span two chunks.
-    const seen = Buffer.concat([rest, chunk]);
-    isKubernetes = kubernetesKeys.some((key) => seen.includes(key));
-    rest = Buffer.from(seen.subarray(-(longest - 1)));
+    const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
+    const seam = Buffer.concat([rest, bytes.subarray(0, longest)]);
+    isKubernetes = kubernetesKeys.some((key) => seam.includes(key) || bytes.includes(key));
+    rest = Buffer.from((bytes.length < longest ? seam : bytes).subarray(-(longest - 1)));
   });
   return { ...file, isKubernetes };
 }

@@ -13,6 +13,7 @@ import { findLiveRevision } from './live-revision.js';
 
 interface DeletionRequest {
   readonly deleted: RevisionRange;
+  readonly prefix: Uint8Array;
   readonly from: string | undefined;
   readonly recoveryFile: string | undefined;
   readonly credentialsFile: string | undefined;
@@ -22,7 +23,7 @@ interface DeletionRequest {
 export async function withDeletionSource<T>(
   context: CommandContext,
   cluster: Cluster,
-  { deleted, from, ...access }: DeletionRequest,
+  { deleted, prefix, from, ...access }: DeletionRequest,
   use: (source: KeyRestoreRequest['source']) => Promise<T>,
 ): Promise<T> {
   const before = Number(deleted.revision) - 1;
@@ -30,7 +31,13 @@ export async function withDeletionSource<T>(
     return use({ revision: String(before) });
   const withReplay = (revision: number, useFile: (file: ReplayedFile) => Promise<T>) => {
     let isReplayed = false;
-    const request = { until: momentAt(revision), argument: from, option: '--from', ...access } as const;
+    const request = {
+      until: momentAt(revision),
+      argument: from,
+      option: '--from',
+      prefix,
+      ...access,
+    } as const;
     return withPointInTime(context, cluster, request, (file) => {
       isReplayed = true;
       return useFile(file);

@@ -10,7 +10,7 @@ import { type LocatedRange, windowsOf } from '../../backup/history/plan/windows.
 import { clockProblem } from '../../backup/history/resolve-point.js';
 import { parseEscapedKey } from '../keys/key-text.js';
 import { planUndo, type Undo } from './plan/undo.js';
-import { type Period, recentBase } from './search-scope.js';
+import { hasWholeDeletes, type Period, quickReplayBytesMax, recentBase } from './search-scope.js';
 
 export interface LogQuery extends Period {
   readonly prefix: string;
@@ -74,6 +74,8 @@ export async function searchHistory(
     read(context, host, search, boundOf(since, host.link)),
   );
   if (since !== undefined || log.more || log.historyAfter === null || archives.length === 0) return log;
+  // The operator is probably looking for that delete, and should not have to wait for older changes.
+  if (hasWholeDeletes(log) && (await isReplaySlow(archives[0]!))) return { ...log, hasOlderArchive: true };
   return readRecentArchive(log.historyAfter.revision).catch((error: unknown) => ({
     ...log,
     hasOlderArchive: true,
@@ -85,6 +87,11 @@ export async function searchHistory(
 export function searchProblem(error: unknown): string {
   if (!(error instanceof Failure) || error.parts.exit === 'interrupted') throw error;
   return error.parts.where?.join('; ') ?? error.parts.what;
+}
+
+async function isReplaySlow({ link }: Host): Promise<boolean> {
+  const listed = await link.call('snapshot.list', {}).catch(() => undefined);
+  return listed?.snapshots.some(({ bytes }) => bytes > quickReplayBytesMax) === true;
 }
 
 /** Prefers a healthy host, then a current agent, then the most complete archive. */

@@ -1,4 +1,6 @@
 /** Decides how much of the archive `data log` searches. Each snapshot that the search passes costs a replay. */
+import { earlyMsMax } from '@etcd-agent/etcd';
+import type { KeyLog } from '@etcd-agent/protocol';
 import type { Moment } from '../../../base/moments.js';
 import type { LocatedRange } from '../../backup/history/plan/windows.js';
 
@@ -8,6 +10,18 @@ const recentMs = 3_600_000;
 export interface Period {
   readonly since: Moment | undefined;
   readonly until: Moment | undefined;
+}
+
+/** A replay of a larger snapshot takes seconds to minutes. */
+export const quickReplayBytesMax = 128 * 1024 ** 2;
+
+/** Whether the log has deletes, and none of them can be the end of a mass delete that a compaction has cut. */
+export function hasWholeDeletes({
+  changes,
+  historyAfter,
+}: { readonly changes: Readonly<KeyLog['changes']> } & Pick<KeyLog, 'historyAfter'>): boolean {
+  const oldest = changes.find(({ operation }) => operation === 'delete');
+  return Date.parse(oldest?.at ?? '') - Date.parse(historyAfter?.at ?? '') > earlyMsMax;
 }
 
 export function recentStartMs({ until }: Period, nowMs: number): number {

@@ -1,0 +1,67 @@
+/** The key history of a database that is large enough for its shortcuts. The tests run in order. */
+import { randomBytes } from 'node:crypto';
+import { beforeAll, expect, test } from 'vitest';
+import { PeakMemory } from '../bench/support/peak-memory.js';
+import { rotatingEtcd } from '../support/etcd-binaries.js';
+import { sleep, type TestCluster, testCluster } from '../support/index.js';
+import {
+  continuous,
+  etcdctl,
+  pasteUndo,
+  put,
+  waitForTestReplays,
+  waitForWindows,
+} from '../worlds/history/archived-cluster.js';
+import { withEtcdAdmin } from '../worlds/loopback/etcd-access.js';
+
+let cluster: TestCluster;
+const values = Array.from({ length: 30 }, () => randomBytes(50_000).toString('hex'));
+const write = (count: number, entryAt: (at: number) => [string, string]) =>
+  withEtcdAdmin(cluster, cluster.nodes[0]!, async (etcd) => {
+    for (let at = 0; at < count; at += 1) await etcd.put(...entryAt(at));
+  });
+const compact = async () => cluster.etcdctl(['compact', String(await put(cluster, '/later'))]);
+
+beforeAll(async () => {
+  cluster = await testCluster({ nodes: 1, version: rotatingEtcd('3.4.23', '3.5.37', '3.6.18', '3.7.5') });
+  await cluster.prepare();
+  await cluster.must(['bootstrap', '--yes']);
+  await write(140, (at) => [`/other/${at}`, 'x'.repeat(1e6)]);
+  await write(values.length, (at) => [`/app/${10 + at}`, values[at]!]);
+  cluster.writeTopology(cluster.topologyText() + continuous);
+  await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
+  await waitForTestReplays(cluster);
+  return () => cluster.close();
+});
+
+test('data log shows a recent delete without a replay, and its undo downloads only those keys', async () => {
+  const lease = /lease (\w+)/.exec((await cluster.etcdctl(['lease', 'grant', '3600'])).stdout)![1]!;
+  await etcdctl(cluster, 'put', '/app/leased', '1', `--lease=${lease}`);
+  await compact();
+  await sleep(8_000);
+  await waitForWindows(cluster);
+  await etcdctl(cluster, 'del', '--prefix', '/app/');
+  const listed = await cluster.must(['data', 'log', '/app/', '-o', 'json']);
+  expect(JSON.parse(listed.stdout).changes).toMatchObject([{ operation: 'delete', keys: 31, leased: 1 }]);
+  const log = await cluster.must(['data', 'log', '/app/']);
+  expect(log.stderr).not.toContain('Read the archive');
+
+  await compact();
+  expect((await pasteUndo(log)).stderr).toMatch(/Download [23](\.\d+)? MiB/);
+  const { stdout } = await cluster.etcdctl(['get', '--prefix', '/app/', '--print-value-only']);
+  expect(stdout.trim() === values.join('\n')).toBe(true);
+});
+
+test("the temporary etcd's memory does not grow with 500 MB of replayed writes", async () => {
+  for (let round = 0; round < 5; round += 1) {
+    await write(500, (at) => ['/large', String(at).padEnd(200_000)]);
+    await compact();
+    await waitForWindows(cluster, await put(cluster, '/later'));
+  }
+  const memory = new PeakMemory();
+  await cluster
+    .must(['data', 'restore', '/large', '--from', 'latest', '--until', 'end', '--dry-run'])
+    .finally(() => memory.stop());
+  console.log(memory.peaks);
+  expect(memory.peaks['temporary etcd']).toBeLessThan(500);
+});
