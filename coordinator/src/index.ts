@@ -25,7 +25,7 @@ export const backupStatus = async () => ({
   ...(await import('./cluster/status/backups/scheduled-snapshots.js')),
   ...(await import('./cluster/status/backups/uploaded-snapshots.js')),
   ...(await import('./cluster/status/security/certificates.js')),
-  ...(await import('./operations/backup/snapshots/sources/plan/newest-first.js')),
+  ...(await import('./operations/backup/snapshots/sources/newest-first.js')),
   ...(await import('./store/ca/plan/renewal.js')),
 });
 

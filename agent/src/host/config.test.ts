@@ -45,6 +45,7 @@ function problemsOf(act: () => unknown): string[] {
 describe('the configuration', () => {
   it('uses the documented defaults if the file is empty', () => {
     expect(load('')).toEqual({
+      s3CredentialProcess: '',
       listen: '[::]:2400',
       stateDir: '/var/lib/etcd-agent',
       runDir: '/run/etcd-agent',
@@ -95,7 +96,7 @@ describe('the configuration', () => {
       etcdConfigDir: '/d',
       etcdUser: 'other',
       s3CredentialProcess: '/e --role "a b"',
- logLevel: 'trace',
+      logLevel: 'trace',
     } as const;
     const environment = Object.fromEntries(configKeys.map((key) => [environmentName(key), values[key]]));
     const yaml = configKeys.map((key) => `${key}: ${JSON.stringify(values[key])}\n`).join('');

@@ -51,7 +51,7 @@ export const configSchema = z.strictObject({
   s3CredentialProcess: z
     .string()
     .refine(
-      (command) => command === '' || commandWords(command)?.[0]?.startsWith('/'),
+      (commandLine) => commandLine === '' || commandWords(commandLine)?.[0]?.startsWith('/'),
       'must start with the absolute path of a program, and close its quotes',
     )
     .default(''),

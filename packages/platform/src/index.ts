@@ -26,6 +26,12 @@ export { firstForbiddenDirectory } from './host/forbidden-directory.js';
 export { type HostFacts, hostFacts, localAddresses, memoryFacts } from './host/host-facts.js';
 export { diskOperations, hostLoad, volumeSpace } from './host/host-usage.js';
 export { cpuWaitMs, ownCpuWaitMs, type Pressure, pressure } from './host/pressure.js';
+export {
+  ActivityTracker,
+  type ProcessActivity,
+  processActivity,
+  StallWatch,
+} from './host/process-progress.js';
 export { type Resolution, resolveName } from './host/resolve-name.js';
 export { sandboxRestrictionOn } from './host/sandbox-restriction.js';
 export { acceptsConnections, freeLoopbackPorts, probeListen } from './host/tcp-ports.js';
@@ -49,12 +55,6 @@ export {
   lockHolder,
   type NumberedLock,
 } from './process/file-lock.js';
-export {
-  ActivityTracker,
-  type ProcessActivity,
-  processActivity,
-  StallWatch,
-} from './process/process-progress.js';
 export {
   currentBootId,
   isSameProcess,

@@ -5,7 +5,6 @@
  * Snapshots from before a restore, undo or recovery do not count, so a new one follows each of those at once.
  */
 
-import { DateCheck } from '../uploads/date-check.js';
 import { EtcdError, ownKeyPrefix } from '@etcd-agent/etcd';
 import type { Priority } from '@etcd-agent/platform';
 import type { MemberSpec, SnapshotPolicy, SnapshotScheduleView, StoredSnapshot } from '@etcd-agent/protocol';
@@ -17,6 +16,7 @@ import type { AgentHost } from '../../host/agent-host.js';
 import { Loop } from '../../host/loop.js';
 import { Mutex } from '../../host/mutex.js';
 import { type ClusterLock, underLock } from '../../member/cluster-lock.js';
+import { DateCheck } from '../uploads/date-check.js';
 import type { Uploader } from '../uploads/uploader.js';
 import {
   type Candidate,
@@ -26,8 +26,8 @@ import {
   spaceShortage,
   supersededSnapshots,
 } from './plan/plan-snapshot.js';
-import { expiredSnapshots, fromOtherData, inCreationOrder } from './plan/snapshot-order.js';
 import type { SnapshotHistory } from './snapshot-history.js';
+import { expiredSnapshots, fromOtherData, inCreationOrder } from './snapshot-order.js';
 import type { Snapshots } from './snapshots.js';
 
 const rule = 'snapshot';
@@ -292,10 +292,7 @@ export class SnapshotSchedule {
   }
 
   private isMisdated(): boolean {
-    return (
-      this.newestVerified !== undefined &&
-      this.dates.isMisleading(this.newestVerified.at)
-    );
+    return this.newestVerified !== undefined && this.dates.isMisleading(this.newestVerified.at);
   }
 
   private async prune(policy: SnapshotPolicy): Promise<void> {

@@ -5,7 +5,7 @@ import { listRepairQuarantines, removeQuarantine } from '../../heal/execute/quar
 import type { AgentHost } from '../../host/agent-host.js';
 import { listHistories, listSegments, namesIn, segmentPath } from '../history/archive/layout.js';
 import { listBases } from '../history/bases.js';
-import { agesOf } from '../snapshots/plan/snapshot-order.js';
+import { agesOf } from '../snapshots/snapshot-order.js';
 import type { SnapshotStore } from '../snapshots/snapshot-store.js';
 import { fileBytes } from './file-systems.js';
 import type { DiskItem, Retention } from './plan/plan-disk.js';

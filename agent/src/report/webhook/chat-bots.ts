@@ -108,10 +108,10 @@ export function botAnswer(
 function classify(
   { throttled, rejected, signs }: ChatBot,
   code: number,
-  reason: string,
+  botReply: string,
 ): Omit<DeliveryProblem, 'message'> {
   // Feishu uses code 9499 both for throttling and for a malformed request.
-  if (throttled.includes(code) || /too many request/i.test(reason))
+  if (throttled.includes(code) || /too many request/i.test(botReply))
     return { kind: 'rateLimited', likelyCause: 'The bot has received too many messages.' };
   if (rejected.includes(code))
     return { kind: 'rejected', likelyCause: 'The content filter of the service blocked the message.' };

@@ -1,6 +1,6 @@
 /** Runs a temporary program under either service manager, and lends it the files that it needs. */
 
-import { StallWatch } from '../process/process-progress.js';
+import { StallWatch } from '../host/process-progress.js';
 import type { ProgramResult } from '../process/run-program.js';
 import { type Loan, lendPaths } from './lend-paths.js';
 import { runAsProcess } from './temporary-process.js';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { StallWatch } from '../process/process-progress.js';
+import { StallWatch } from '../host/process-progress.js';
 import { runWhileProgressing } from './run-temporary.js';
 
 const run = (script: string) =>

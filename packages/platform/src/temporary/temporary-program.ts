@@ -1,7 +1,7 @@
 /** Describes a run of etcd or one of its tools that is not the member: it is unprivileged, and may be killed at any time. */
 
 import type { Owner } from '../files/files.js';
-import type { StallWatch } from '../process/process-progress.js';
+import type { StallWatch } from '../host/process-progress.js';
 
 /** `low` is for scheduled work. Work that an operator or a stopped member waits for is `normal`. */
 export type Priority = 'normal' | 'low';

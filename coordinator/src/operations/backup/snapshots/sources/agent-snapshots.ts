@@ -16,7 +16,7 @@ import type { NodeLink } from '../../../../cluster/link/dial-node.js';
 import { readLostCluster } from '../../../../cluster/record/finished-record.js';
 import { type Cluster, readClusterRecord } from '../../../../cluster/record/open-cluster.js';
 import { isRestored, missedRestore } from '../../../../cluster/status/backups/scheduled-snapshots.js';
-import { newestFirst } from './plan/newest-first.js';
+import { newestFirst } from './newest-first.js';
 
 export interface AgentSnapshot extends StoredSnapshot {
   readonly link: NodeLink;

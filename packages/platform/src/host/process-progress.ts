@@ -3,9 +3,9 @@
  * process makes progress while it demands CPU time or reads from disk. A frozen or deadlocked one does neither.
  */
 import { readFileSync } from 'node:fs';
-import { systemClock } from '../host/clock.js';
-import { cpuWaitMs } from '../host/pressure.js';
-import { waitingForDisk } from './disk-wait.js';
+import { waitingForDisk } from '../process/disk-wait.js';
+import { systemClock } from './clock.js';
+import { cpuWaitMs } from './pressure.js';
 
 export interface ProcessActivity {
   /** The time that its threads have run or waited for a CPU. */
