@@ -1,10 +1,11 @@
 /** A real agent whose snapshot directory is a small file system. The tests run in order. */
-import { mountSmall } from '../support/small-disk.js';
+
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { type TestCluster, testCluster, waitFor } from '../support/index.js';
+import { mountSmall } from '../support/small-disk.js';
 import { needs } from '../tools/needs.js';
 import { put, waitMs } from '../worlds/history/archived-cluster.js';
 import { eventLines } from '../worlds/loopback/agent-record.js';
@@ -75,7 +76,7 @@ describe.runIf(needs('root'))('the snapshot schedule', () => {
       expect.stringContaining('a test restore took'),
     ]);
     expect((await cluster.coordinator(['check'])).stdout).toMatch(
-      /available for 8 snapshots; a full 2(.0)? GiB database needs 20/,
+      /available for 8 snapshots; a full 2.00 GiB database needs 20/,
     );
   });
 });

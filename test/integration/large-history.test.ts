@@ -62,6 +62,5 @@ test("the temporary etcd's memory does not grow with 500 MB of replayed writes",
   await cluster
     .must(['data', 'restore', '/large', '--from', 'latest', '--until', 'end', '--dry-run'])
     .finally(() => memory.stop());
-  console.log(memory.peaks);
-  expect(memory.peaks['temporary etcd']).toBeLessThan(500);
+  expect(memory.peaks['temporary etcd']).toBeLessThan(400);
 });

@@ -20,6 +20,7 @@ test('etcd is not reported as down on a node that an operator removed', () => {
       reachability: [{ by: 'n1', node: 'n2', ...silent }],
       snapshots: { every: null, newest: null, overdue: false, failures: [] },
       uploads: null,
+      diskBudgets: [],
       certificates: [],
       failedWrites: [],
       slowMembers: [],
@@ -49,6 +50,7 @@ test.each([
     const status = {
       ...{ verdict: 'ok', record: {}, rotation, trust: { next: [] }, snapshots: { overdue: false } },
       uploads: null,
+      diskBudgets: [],
       ...{ members: [], advice: [], certificates: [], failedWrites: [], rewrittenFiles: [] },
       agents: [{ ...agent('n1'), pendingRestart: { settings: [], trust: true } }],
     } as unknown as ClusterStatus;
