@@ -33,7 +33,8 @@ if (!/^\d{4,}(,\d{4,})*$/.test(keys) || !/^[13]$/.test(members)) {
   process.stderr.write(usage);
   process.exit(2);
 }
-/** Matches 100 keys. */
+/** Each matches 100 keys. */
+const earlierPrefix = `${keyPrefix}000002`;
 const deletedPrefix = `${keyPrefix}000001`;
 
 process.once('SIGINT', () => process.exit(130));
@@ -71,20 +72,20 @@ async function measure(loaded: LoadedCluster): Promise<Omit<Result, 'peakMB'>> {
   const upload = (await run(loaded, 'snapshot', 'verify', file)).phase('Send');
   await rm(file);
 
+  await compactAndDelete(loaded, earlierPrefix);
   await loaded.apply({ snapshots: { every: '24h', keep: 1, continuous: true } });
   await waitForEvent('take a snapshot', 'some');
-  const scheduled = await secondsOf(() => waitForEvent('a test restore took', 'some'));
+  const [scheduled, busyLog] = await Promise.all([
+    secondsOf(() => waitForEvent('a test restore took', 'some')),
+    showDelete(loaded, earlierPrefix),
+  ]);
   await waitForEvent('a test replay of', 'every');
   await mkdir(`${file}.fetched`);
   const download = (await run(loaded, 'snapshot', 'fetch', '--to', `${file}.fetched`)).seconds;
   await rm(`${file}.fetched`, { recursive: true });
 
-  await run(loaded, 'compact', '--yes');
-  // A delete that directly follows the compacted history could be the end of a larger one.
-  await sleep(10_000);
-  const before = String((await etcdctl(cluster, 'del', '--prefix', deletedPrefix)).header.revision - 1);
-  const log = await run(loaded, 'data', 'log', keyPrefix);
-  if (!log.stdout.includes(deletedPrefix)) throw new Error(`data log misses the delete: ${log.stdout}`);
+  const before = await compactAndDelete(loaded, deletedPrefix);
+  const log = await showDelete(loaded, deletedPrefix);
   await etcdctl(cluster, 'put', '/later', '1');
   await run(loaded, 'compact', '--yes');
   const restart = await run(
@@ -101,17 +102,38 @@ async function measure(loaded: LoadedCluster): Promise<Omit<Result, 'peakMB'>> {
     .find((line) => line.startsWith('decided unhang'));
   if (killed !== undefined) throw new Error(`an agent restarted a working etcd: ${killed}`);
 
-  const smallerLog = results[0]?.rows.find(({ what }) => what === 'data log')?.seconds;
+  const besideSmaller = (what: string, seconds: number): Row => ({
+    what,
+    seconds,
+    floorSeconds: results[0]?.rows.find((row) => row.what === what)?.seconds,
+    ratioMax: 2,
+  });
   const rows: Row[] = [
     { what: 'snapshot to an agent', seconds: upload, floorSeconds: save, ratioMax: 1.3 },
     { what: 'snapshot from an agent', seconds: download, floorSeconds: save, ratioMax: 1.3 },
-    { what: 'data log', seconds: log.seconds, floorSeconds: smallerLog, ratioMax: 2 },
+    besideSmaller('data log', log),
+    besideSmaller('data log in a snapshot', busyLog),
     { what: 'data restore --until', seconds: undelete.seconds, floorSeconds: tool, ratioMax: 2 },
     { what: 'restore --until', seconds: restore.seconds, floorSeconds: script, ratioMax: 3 },
     { what: 'scheduled snapshot', seconds: scheduled, floorSeconds: save + tool },
     { what: 'restart', seconds: restart.seconds },
   ];
   return { keys: loaded.keys, version: cluster.binaries.version, bytes, rows };
+}
+
+/** Returns the revision before the delete. */
+async function compactAndDelete(loaded: LoadedCluster, prefix: string): Promise<string> {
+  await etcdctl(loaded.cluster, 'put', '/later', '0');
+  await run(loaded, 'compact', '--yes');
+  // A delete that directly follows the compacted history could be the end of a larger one.
+  await sleep(10_000);
+  return String((await etcdctl(loaded.cluster, 'del', '--prefix', prefix)).header.revision - 1);
+}
+
+async function showDelete(loaded: LoadedCluster, prefix: string): Promise<number> {
+  const { stdout, seconds } = await run(loaded, 'data', 'log', keyPrefix);
+  if (!stdout.includes(prefix)) throw new Error(`data log misses the delete: ${stdout}`);
+  return seconds;
 }
 
 /** Runs a command, and prints the durations of its phases as a profile. */

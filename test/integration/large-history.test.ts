@@ -1,9 +1,12 @@
 /** The key history of a database that is large enough for its shortcuts. The tests run in order. */
+
 import { randomBytes } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { PeakMemory } from '../bench/support/peak-memory.js';
 import { rotatingEtcd } from '../support/etcd-binaries.js';
-import { sleep, type TestCluster, testCluster } from '../support/index.js';
+import { sleep, type TestCluster, testCluster, waitFor } from '../support/index.js';
 import {
   continuous,
   etcdctl,
@@ -12,6 +15,7 @@ import {
   waitForTestReplays,
   waitForWindows,
 } from '../worlds/history/archived-cluster.js';
+import { eventLines } from '../worlds/loopback/agent-record.js';
 import { withEtcdAdmin } from '../worlds/loopback/etcd-access.js';
 
 let cluster: TestCluster;
@@ -28,7 +32,7 @@ beforeAll(async () => {
   await cluster.must(['bootstrap', '--yes']);
   await write(140, (at) => [`/other/${at}`, 'x'.repeat(1e6)]);
   await write(values.length, (at) => [`/app/${10 + at}`, values[at]!]);
-  cluster.writeTopology(cluster.topologyText() + continuous);
+  cluster.writeTopology(cluster.topologyText(undefined, '{ hang: 5s, hangUptime: 5s }') + continuous);
   await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
   await waitForTestReplays(cluster);
   return () => cluster.close();
@@ -63,4 +67,29 @@ test("the temporary etcd's memory does not grow with 500 MB of replayed writes",
     .must(['data', 'restore', '/large', '--from', 'latest', '--until', 'end', '--dry-run'])
     .finally(() => memory.stop());
   expect(memory.peaks['temporary etcd']).toBeLessThan(400);
+});
+
+test('the agent waits for an etcd that works for longer than the hang timeout before it responds', async () => {
+  const node = cluster.nodes[0]!;
+  const etcdBinary = join(cluster.dir, 'slow-etcd');
+  const load = `[ -z "$ETCD_NAME" ] || until [ -e ${cluster.dir}/loaded ]; do :; done`;
+  writeFileSync(etcdBinary, `#!/bin/sh\n${load}\nexec ${cluster.binaries.etcd} "$@"`, { mode: 0o755 });
+  await cluster.killEverything();
+  const before = eventLines(node).length;
+  node.configure({ etcdBinary });
+  await node.startAgent();
+  const isExcused = () =>
+    eventLines(node)
+      .slice(before)
+      .some((line) => line.includes('loading or compacting'));
+  await waitFor('the agent to report the progress', isExcused, 120_000);
+  const pid = node.etcdPid();
+  writeFileSync(join(cluster.dir, 'loaded'), '');
+  await waitFor(
+    'etcd to serve',
+    async () => (await cluster.coordinator(['health'])).code === 0,
+    120_000,
+    1_000,
+  );
+  expect(node.etcdPid()).toBe(pid);
 });

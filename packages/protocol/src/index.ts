@@ -210,6 +210,7 @@ export {
   type SnapshotScheduleView,
   type StoredSnapshot,
   snapshotBytesMax,
+  snapshotCluster,
   snapshotContentSchema,
   snapshotNameSchema,
   snapshotPolicySchema,

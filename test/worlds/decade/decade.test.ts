@@ -104,7 +104,10 @@ test('for ten years, a recent backup exists or status is degraded, backups resum
       );
       ensure(nowMs > decadeMs / 4 || shortRetention === null, `${node} has space at first`);
       ensure(disk.freeBytes >= world.dbSizeBytes, `etcd can defragment on ${node}`);
-      ensure(disk.usedBytes('/snapshots/incoming') === 0, `${node} has no partial file`);
+      ensure(
+        ![...disk.contents.keys()].some((path) => /incoming|replayed/.test(path)),
+        `${node} has no temporary file`,
+      );
       ensure(kept.length <= 2 && disk.directories.get('/etcd')!.size <= 3, `quarantines expire on ${node}`);
       ensure(
         disk.usedBytes('/state') < 2.1 * 1024 ** 2 && events.read(0, 1e9).events.length <= 4_000,

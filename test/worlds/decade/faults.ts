@@ -33,6 +33,13 @@ export const faults: Readonly<Record<string, Fault>> = {
   'interrupted restore'({ disk }, { nowMs, dbSizeBytes }) {
     disk.write(`/snapshots/incoming/${nowMs}.part`, Math.min(dbSizeBytes, disk.freeBytes));
   },
+  'interrupted replay'({ disk, newest }, { nowMs, dbSizeBytes }) {
+    if (disk.freeBytes < 2 * dbSizeBytes) return;
+    const name = `replayed-${nowMs}.snapshot`;
+    const metadata = { ...newest, name: `${name}.db`, sha256: 'f'.repeat(64), origin: 'received' };
+    disk.write(`/snapshots/${name}.db`, newest!.bytes);
+    disk.write(`/snapshots/${name}.json`, 500, JSON.stringify(metadata));
+  },
   repair({ disk, repairs, clock }, { nowMs, dbSizeBytes }) {
     const path = `/etcd/data.quarantine-${nowMs}`;
     disk.write(`${path}/db`, Math.min(dbSizeBytes, disk.freeBytes));

@@ -271,6 +271,7 @@ export class SnapshotSchedule {
       this.bases =
         this.archive.needsBase() && (this.ageMs() ?? policy.everyMs) < policy.everyMs ? this.bases + 1 : 0;
       this.newestVerified = taken;
+      this.dates.watch(taken.at);
       await this.history.discard(fromOtherData(await this.ownSnapshots(), taken));
       const logIndex = await this.archive.addBase(spec, taken, appliedIndex);
       await this.uploader.enqueue(taken, spec, logIndex);

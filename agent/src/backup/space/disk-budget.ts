@@ -8,6 +8,7 @@ import {
   type MemberSpec,
   type StoredSnapshot,
   sizeText,
+  snapshotCluster,
   snapshotReserveBytes,
 } from '@etcd-agent/protocol';
 import type { Assessment } from '../../heal/assessment.js';
@@ -116,7 +117,7 @@ export class DiskBudget implements SpaceBudget {
     };
     const freeBytes = await files.freeBytes(store.directory);
     const scheduled = stored.filter(
-      ({ name, origin }) => origin === 'scheduled' && name.startsWith(`${spec.cluster.name}-`),
+      ({ name, origin }) => origin === 'scheduled' && snapshotCluster(name) === spec.cluster.name,
     );
     const snapshots = snapshotItems(
       store,

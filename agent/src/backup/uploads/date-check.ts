@@ -9,11 +9,20 @@ export class DateCheck {
 
   constructor(private readonly clock: Pick<Clock, 'now' | 'monotonicMs'>) {}
 
-  /** True if the date was in the future when it was first checked, or if the clock has been set back since. */
-  isMisleading(at: string): boolean {
+  /** Starts watching a date, unless it is the one being watched. */
+  watch(at: string): void {
     const nowMs = this.clock.now().getTime();
-    const originMs = nowMs - this.clock.monotonicMs();
-    if (this.first.at !== at) this.first = { at, originMs, wasFromFuture: isFromFuture(at, nowMs) };
-    return this.first.wasFromFuture || this.first.originMs - originMs > stepMsMax;
+    if (this.first.at !== at)
+      this.first = { at, originMs: this.originMs(), wasFromFuture: isFromFuture(at, nowMs) };
+  }
+
+  /** True if the date was in the future when it was first seen, or if the clock has been set back since. */
+  isMisleading(at: string): boolean {
+    this.watch(at);
+    return this.first.wasFromFuture || this.first.originMs - this.originMs() > stepMsMax;
+  }
+
+  private originMs(): number {
+    return this.clock.now().getTime() - this.clock.monotonicMs();
   }
 }

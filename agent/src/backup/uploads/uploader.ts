@@ -3,7 +3,6 @@
  * shares no lock with healing or the snapshot schedule, and all network traffic is in a worker process.
  */
 
-import { DateCheck } from './date-check.js';
 import { createHash } from 'node:crypto';
 import {
   Fault,
@@ -19,6 +18,7 @@ import { Loop } from '../../host/loop.js';
 import { Mutex } from '../../host/mutex.js';
 import type { EventLog } from '../../host/state/events.js';
 import { readRenewalFailure, renewCredentials, workerConfig } from './credentials.js';
+import { DateCheck } from './date-check.js';
 import type { QueuedSnapshot, RunJob, Sender } from './job.js';
 import { destinationOf, type Progress, type UploadHost, UploadStore } from './upload-store.js';
 
@@ -61,8 +61,7 @@ export class Uploader {
         await this.configure();
         void this.renew();
         const result = await this.attempt();
-        // A clock step is noticed only after the first check of a date.
-        if (result?.kind === 'uploaded') this.dates.isMisleading(result.snapshot.takenAt);
+        if (result?.kind === 'uploaded') this.dates.watch(result.snapshot.takenAt);
       },
       delayMs: () =>
         this.failures === 0 ? retryMsMax : Math.min(retryMsMin * 2 ** (this.failures - 1), retryMsMax),
@@ -112,8 +111,7 @@ export class Uploader {
     const config = await this.store.config();
     if (config === undefined) return { config: null, newest: null, failure: null };
     const { newest, failure } = progressAt(config, await this.store.progress());
-    const isCurrent = (at: string) =>
-      !this.parts.isDiscarded(at) && !this.dates.isMisleading(at);
+    const isCurrent = (at: string) => !this.parts.isDiscarded(at) && !this.dates.isMisleading(at);
     return {
       config: { sha256: digestOf(config), settings: config.settings },
       newest: newest !== null && isCurrent(newest.takenAt) ? newest : null,

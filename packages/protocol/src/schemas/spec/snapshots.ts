@@ -95,6 +95,11 @@ export const snapshotNameSchema = z
   .max(200)
   .regex(/^[A-Za-z0-9][A-Za-z0-9._-]*\.snapshot\.db$/, 'is not a valid snapshot name');
 
+/** Returns the cluster in a scheduled snapshot's name. Its directory may also have files of another cluster. */
+export function snapshotCluster(name: string): string {
+  return name.replace(/-\d{8}T\d{6}Z-rev\d+\.snapshot\.db$/, '');
+}
+
 export const storedSnapshotSchema = z.strictObject({
   name: snapshotNameSchema,
   /** Hash of the whole file. */

@@ -1,6 +1,6 @@
 /** Lists the snapshots that the agents store. Needs neither etcd nor quorum. */
 
-import type { StoredSnapshot } from '@etcd-agent/protocol';
+import { type StoredSnapshot, snapshotCluster } from '@etcd-agent/protocol';
 import { coordinator } from '../../../../base/advice/coordinator.js';
 import { refusals } from '../../../../base/advice/refusals.js';
 import { Failure } from '../../../../base/failure.js';
@@ -70,10 +70,7 @@ export function requireScheduled(
 ): readonly AgentSnapshot[] {
   const scheduled = snapshots.filter(
     ({ name, origin, verified }) =>
-      origin === 'scheduled' &&
-      verified !== null &&
-      // The snapshot directory may contain files from another cluster that used the host or shares the storage.
-      name.replace(/-\d{8}T\d{6}Z-rev\d+\.snapshot\.db$/, '') === topology.name,
+      origin === 'scheduled' && verified !== null && snapshotCluster(name) === topology.name,
   );
   if (scheduled.length > 0) return scheduled;
   const where = silent.map(({ failure }) => failure.parts.what);
