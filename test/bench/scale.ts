@@ -77,7 +77,7 @@ async function measure(loaded: LoadedCluster): Promise<Omit<Result, 'peakMB'>> {
   await waitForEvent('take a snapshot', 'some');
   const [scheduled, busyLog] = await Promise.all([
     secondsOf(() => waitForEvent('a test restore took', 'some')),
-    showDelete(loaded, earlierPrefix),
+    showDelete(loaded),
   ]);
   await waitForEvent('a test replay of', 'every');
   await mkdir(`${file}.fetched`);
@@ -85,7 +85,7 @@ async function measure(loaded: LoadedCluster): Promise<Omit<Result, 'peakMB'>> {
   await rm(`${file}.fetched`, { recursive: true });
 
   const before = await compactAndDelete(loaded, deletedPrefix);
-  const log = await showDelete(loaded, deletedPrefix);
+  const log = await showDelete(loaded);
   await etcdctl(cluster, 'put', '/later', '1');
   await run(loaded, 'compact', '--yes');
   const restart = await run(
@@ -130,9 +130,9 @@ async function compactAndDelete(loaded: LoadedCluster, prefix: string): Promise<
   return String((await etcdctl(loaded.cluster, 'del', '--prefix', prefix)).header.revision - 1);
 }
 
-async function showDelete(loaded: LoadedCluster, prefix: string): Promise<number> {
+async function showDelete(loaded: LoadedCluster): Promise<number> {
   const { stdout, seconds } = await run(loaded, 'data', 'log', keyPrefix);
-  if (!stdout.includes(prefix)) throw new Error(`data log misses the delete: ${stdout}`);
+  if (!stdout.includes('(100 keys)')) throw new Error(`data log misses the delete: ${stdout}`);
   return seconds;
 }
 

@@ -30,7 +30,7 @@ beforeAll(async () => {
   cluster = await testCluster({ nodes: 1, version: rotatingEtcd('3.4.23', '3.5.37', '3.6.18', '3.7.5') });
   await cluster.prepare();
   await cluster.must(['bootstrap', '--yes']);
-  await write(140, (at) => [`/other/${at}`, 'x'.repeat(1e6)]);
+  await write(140, (at) => [`/app/other/${at}`, 'x'.repeat(1e6)]);
   await write(values.length, (at) => [`/app/${10 + at}`, values[at]!]);
   cluster.writeTopology(cluster.topologyText(undefined, '{ hang: 5s, hangUptime: 5s }') + continuous);
   await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
@@ -40,11 +40,11 @@ beforeAll(async () => {
 
 test('data log shows a recent delete without a replay, and its undo downloads only those keys', async () => {
   const lease = /lease (\w+)/.exec((await cluster.etcdctl(['lease', 'grant', '3600'])).stdout)![1]!;
-  await etcdctl(cluster, 'put', '/app/leased', '1', `--lease=${lease}`);
+  await etcdctl(cluster, 'put', '/app/4-leased', '1', `--lease=${lease}`);
   await compact();
   await sleep(8_000);
   await waitForWindows(cluster);
-  await etcdctl(cluster, 'del', '--prefix', '/app/');
+  await etcdctl(cluster, 'del', '/app/', '/app/5');
   const listed = await cluster.must(['data', 'log', '/app/', '-o', 'json']);
   expect(JSON.parse(listed.stdout).changes).toMatchObject([{ operation: 'delete', keys: 31, leased: 1 }]);
   const log = await cluster.must(['data', 'log', '/app/']);
@@ -52,7 +52,7 @@ test('data log shows a recent delete without a replay, and its undo downloads on
 
   await compact();
   expect((await pasteUndo(log)).stderr).toMatch(/Download [23](\.\d+)? MiB/);
-  const { stdout } = await cluster.etcdctl(['get', '--prefix', '/app/', '--print-value-only']);
+  const { stdout } = await cluster.etcdctl(['get', '/app/', '/app/5', '--print-value-only']);
   expect(stdout.trim() === values.join('\n')).toBe(true);
 });
 

@@ -29,6 +29,7 @@ import type { Snapshots } from '../snapshots/snapshots.js';
 import { Archiver } from './archiver.js';
 import { addBase, listBases, pruneBases } from './bases.js';
 import type { ReplayOptions } from './replay/replay.js';
+import type { KeySelection } from './replay/select-keys.js';
 import { commitMs, Timeline } from './timeline.js';
 import type { HistoryJobs } from './worker.js';
 
@@ -168,8 +169,8 @@ export class KeyHistory implements LogArchive {
       sha256,
       uploaded,
       target,
-      prefix,
-    }: Params<AgentMethods, 'history.replay'> & { readonly prefix?: string },
+      keys,
+    }: Params<AgentMethods, 'history.replay'> & { readonly keys?: KeySelection },
     signal: AbortSignal,
   ): Promise<ResultOf<AgentMethods, 'history.replay'>> {
     return this.withReplay('normal', async (options, store) => {
@@ -184,16 +185,16 @@ export class KeyHistory implements LogArchive {
         : { logDir: store.logDir };
       const quotaBytes = effectiveQuota((await this.spec()).etcd);
       const job = {
-        options: { ...options, ...(prefix === undefined && { quotaBytes }) },
+        options: { ...options, ...(keys === undefined && { quotaBytes }) },
         base,
         log,
         target,
-        prefix,
+        keys,
       };
       const { path, revision } = await this.run('replay', job, signal).finally(
         () => 'file' in log && this.host.files.remove(log.file),
       );
-      const name = `${prefix === undefined ? 'replayed' : 'partial'}-rev${revision}-${this.host.chance.uuid().slice(0, 8)}.snapshot.db`;
+      const name = `${keys === undefined ? 'replayed' : 'partial'}-rev${revision}-${this.host.chance.uuid().slice(0, 8)}.snapshot.db`;
       const snapshot = await store.add(path, {
         name,
         at: this.host.clock.now().toISOString(),

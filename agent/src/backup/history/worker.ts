@@ -1,17 +1,13 @@
 /** The history worker: a child process that answers one query or runs one replay. */
+
 import { logExtent, resolveTime, segmentAtTime, type TimeResolution, unbrokenAfter } from '@etcd-agent/etcd';
 import { sha256OfFile } from '@etcd-agent/platform';
 import type { Recoverable, ReplayTarget } from '@etcd-agent/protocol';
 import { enableOptimizer, serveJob } from '../../host/worker-process.js';
 import { type Base, listSegments, readSegments, readTimeline } from './archive/layout.js';
 import { listChanges } from './changes/list-changes.js';
-import {
-  convertToSnapshot,
-  type ReplayOptions,
-  readUploadedSegments,
-  reduceToPrefix,
-  replay,
-} from './replay/replay.js';
+import { convertToSnapshot, type ReplayOptions, readUploadedSegments, replay } from './replay/replay.js';
+import { type KeySelection, reduceToKeys } from './replay/select-keys.js';
 
 const historyJobs = { ranges, resolve, changes: listChanges, replay: replayToSnapshot };
 export type HistoryJobs = typeof historyJobs;
@@ -61,17 +57,10 @@ interface ReplayJob {
   readonly base: Pick<Base, 'file' | 'index' | 'history'>;
   readonly log: { readonly logDir: string } | { readonly file: string; readonly sha256: string };
   readonly target: ReplayTarget;
-  /** In base64. If set, the result needs only the keys with this prefix. */
-  readonly prefix?: string | undefined;
+  readonly keys?: KeySelection | undefined;
 }
 
-async function replayToSnapshot({
-  options,
-  base,
-  log,
-  target,
-  prefix,
-}: ReplayJob): ReturnType<typeof replay> {
+async function replayToSnapshot({ options, base, log, target, keys }: ReplayJob): ReturnType<typeof replay> {
   const { history, index } = base;
   if ('file' in log && (await sha256OfFile(log.file)) !== log.sha256)
     throw new Error('the uploaded log is incomplete');
@@ -80,7 +69,7 @@ async function replayToSnapshot({
       ? readUploadedSegments(log.file, history)
       : readSegments(log.logDir, history, unbrokenAfter(await listSegments(log.logDir, history), index));
   const result = await replay(options, base, segments, target);
-  if (prefix !== undefined) await reduceToPrefix(result.path, Buffer.from(prefix, 'base64'));
+  if (keys !== undefined) await reduceToKeys(result.path, keys);
   await convertToSnapshot(result.path);
   return result;
 }

@@ -171,10 +171,12 @@ export const historyMethods = defineMethods({
    * that were sent with `snapshot.begin`, and the raft index of the snapshot; otherwise, this host's archive is used.
    */
   'history.replay': { roles: ['coordinator'], params: replaySchema, result: replayedSchema },
-  /** Like `history.replay`, but the result has only the keys with a prefix. Requires level 11. */
+  /** Like `history.replay`, but the result may lack the keys without the prefix or a delete after `deletedAfter`. Requires level 11. */
   'history.replayKeys': {
     roles: ['coordinator'],
-    params: replaySchema.extend({ prefix: logQuerySchema.shape.prefix }),
+    params: replaySchema.extend({
+      keys: z.strictObject({ prefix: logQuerySchema.shape.prefix, deletedAfter: count.optional() }),
+    }),
     result: replayedSchema,
   },
 });

@@ -1,15 +1,13 @@
 /** Replays the log onto a snapshot, and turns the result into an ordinary snapshot. */
-import { writeSync } from 'node:fs';
-import { open, rename, truncate } from 'node:fs/promises';
+import { open, truncate } from 'node:fs/promises';
 import {
   allocatedBytes,
   decodeSegment,
-  extractKeys,
   readCompaction,
   type Segment,
   segmentBytesMax,
 } from '@etcd-agent/etcd';
-import { appendAt, linuxFiles, sha256OfFile, withFileReader } from '@etcd-agent/platform';
+import { appendAt, linuxFiles, sha256OfFile } from '@etcd-agent/platform';
 import { type ReplayTarget, sizeText } from '@etcd-agent/protocol';
 import { collectGarbage } from '../../../host/collect-garbage.js';
 import type { Base } from '../archive/layout.js';
@@ -46,18 +44,6 @@ export async function replay(
   } finally {
     await follower.kill();
   }
-}
-
-/** Replaces a database with one that has only some keys. At worst, the copy takes etcd's reserve for a moment. */
-export async function reduceToPrefix(path: string, prefix: Buffer): Promise<void> {
-  const copy = await open(`${path}.part`, 'wx', 0o600);
-  const hasPrefix = (key: Uint8Array): boolean => prefix.every((byte, at) => key[at] === byte);
-  const writeAt = (offset: number, bytes: Uint8Array): void => {
-    for (let done = 0; done < bytes.length; )
-      done += writeSync(copy.fd, bytes, done, bytes.length - done, offset + done);
-  };
-  await withFileReader(path, (readAt) => extractKeys(readAt, hasPrefix, writeAt)).finally(() => copy.close());
-  await rename(`${path}.part`, path);
 }
 
 /** Drops the preallocated end of a database, and appends the checksum that a snapshot has. */

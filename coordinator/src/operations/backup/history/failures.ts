@@ -20,6 +20,8 @@ export interface UntilRequest {
   readonly option?: '--from';
   /** If set, the replayed file may lack all other keys. */
   readonly prefix?: Uint8Array;
+  /** If the file has the history after this revision, it may also lack the keys that were not deleted since. */
+  readonly deletedAfter?: number;
   /** Set by a dry run, whose suggested command must select the same state later. */
   readonly isRepeatable?: boolean;
   readonly recoveryFile?: string | undefined;

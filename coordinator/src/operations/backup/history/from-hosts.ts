@@ -105,14 +105,15 @@ export async function replayOnHosts(
 export async function requestReplay(
   link: NodeLink,
   params: Params<AgentMethods, 'history.replay'>,
-  request: Pick<UntilRequest, 'prefix'>,
+  request: Pick<UntilRequest, 'prefix' | 'deletedAfter'>,
 ): Promise<ResultOf<AgentMethods, 'history.replay'>> {
   const { keyBytesMax, replayMsMax } = historyLimits;
   const prefix = Buffer.from(request.prefix ?? []).toString('base64', 0, keyBytesMax);
+  const keys = { prefix, deletedAfter: request.deletedAfter };
   const selected =
-    prefix === ''
+    prefix === '' && keys.deletedAfter === undefined
       ? undefined
-      : await ignoreUnknownMethod(link.call('history.replayKeys', { ...params, prefix }, replayMsMax));
+      : await ignoreUnknownMethod(link.call('history.replayKeys', { ...params, keys }, replayMsMax));
   return selected ?? link.call('history.replay', params, replayMsMax);
 }
 

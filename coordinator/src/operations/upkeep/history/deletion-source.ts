@@ -38,10 +38,15 @@ export async function withDeletionSource<T>(
       prefix,
       ...access,
     } as const;
-    return withPointInTime(context, cluster, request, (file) => {
-      isReplayed = true;
-      return useFile(file);
-    }).catch((error: unknown) => {
+    return withPointInTime(
+      context,
+      cluster,
+      revision > before ? { ...request, deletedAfter: before } : request,
+      (file) => {
+        isReplayed = true;
+        return useFile(file);
+      },
+    ).catch((error: unknown) => {
       throw isReplayed ? error : withDeletionAdvice(error, cluster, access.recoveryFile);
     });
   };

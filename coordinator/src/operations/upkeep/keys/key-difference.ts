@@ -3,6 +3,7 @@ import {
   compareKeys,
   type KeyMetadata,
   type KeyRange,
+  keyAfter,
   pageBytesMax,
   type StoredKey,
   walkKeys,
@@ -71,6 +72,17 @@ export async function* pairDeletedKeys(
     while (!kept.done && compareKeys(kept.value.key, key) < 0) kept = await after.next();
     if (kept.done || compareKeys(kept.value.key, key) > 0) yield pair;
   }
+}
+
+/** Returns the smallest range that contains the keys, or undefined if there are none. */
+export async function spanOf(keys: AsyncIterable<StoredKey>): Promise<KeyRange | undefined> {
+  let first: Uint8Array | undefined;
+  let last: Uint8Array | undefined;
+  for await (const { key } of keys) {
+    first ??= key;
+    last = key;
+  }
+  return first && last && { from: first, end: keyAfter(last) };
 }
 
 export async function summarize(

@@ -2,6 +2,7 @@
  * The `data restore` operation. It compares the source with the cluster at one revision and keeps only the counts. After
  * the confirmation it repeats the comparison at that same revision, and writes the keys as they stream past.
  */
+
 import { type KeyRange, keyAfter, pageBytesMax } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { refusals } from '../../../base/advice/refusals.js';
@@ -12,7 +13,14 @@ import { isFromCluster } from '../../backup/snapshots/snapshot-file.js';
 import type { Change, Outline, Scope, Steps } from '../../runner/change.js';
 import type { FailoverKeyClient } from './failover-key-client.js';
 import { openKeyClient } from './failover-key-client.js';
-import { type Difference, keysAtRevision, pairDeletedKeys, pairKeys, summarize } from './key-difference.js';
+import {
+  type Difference,
+  keysAtRevision,
+  pairDeletedKeys,
+  pairKeys,
+  spanOf,
+  summarize,
+} from './key-difference.js';
 import { parseEscapedKey } from './key-text.js';
 import { onceASecond } from './once-a-second.js';
 import { deletionRanges, invalidPrefixReason } from './plan/deletion-ranges.js';
@@ -209,7 +217,11 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
     { revision, sourceRevision }: Pick<Comparison, 'revision' | 'sourceRevision'>,
   ): AsyncGenerator<KeyPair> {
     const { deleted } = this.request;
-    for (const range of this.ranges) {
+    for (const whole of this.ranges) {
+      // Keys that are only in the cluster are not reported with --deleted, so they need not be read.
+      const range =
+        deleted && this.snapshot ? await spanOf(this.snapshot.keys(whole, sourceRevision)) : whole;
+      if (range === undefined) continue;
       const source =
         this.snapshot?.keys(range, deleted && sourceRevision) ?? keysAtRevision(reach, range, sourceRevision);
       const live = keysAtRevision(reach, range, revision);

@@ -1,0 +1,44 @@
+/** Reduces a replayed database to the keys that `data restore` needs, so that only those cross the link. */
+import { writeSync } from 'node:fs';
+import { open, rename } from 'node:fs/promises';
+import { compactedRevision, extractKeys, type ReadAt, scanStoredChanges } from '@etcd-agent/etcd';
+import { withFileReader } from '@etcd-agent/platform';
+import type { AgentMethods, Params } from '@etcd-agent/protocol';
+
+export type KeySelection = Params<AgentMethods, 'history.replayKeys'>['keys'];
+
+/** Bounds the memory. A larger delete is selected only by its prefix. */
+const deletedKeysMax = 200_000;
+
+/** At worst, the copy takes etcd's reserve of disk space for a moment. */
+export async function reduceToKeys(path: string, selection: KeySelection): Promise<void> {
+  const prefix = Buffer.from(selection.prefix, 'base64');
+  const copy = await open(`${path}.part`, 'wx', 0o600);
+  const writeAt = (offset: number, bytes: Uint8Array): void => {
+    for (let done = 0; done < bytes.length; )
+      done += writeSync(copy.fd, bytes, done, bytes.length - done, offset + done);
+  };
+  await withFileReader(path, async (readAt) => {
+    const deleted = await deletedKeys(readAt, selection.deletedAfter);
+    const isSelected = (key: Uint8Array): boolean =>
+      prefix.every((byte, at) => key[at] === byte) && (deleted?.has(textOf(key)) ?? true);
+    await extractKeys(readAt, isSelected, writeAt);
+  }).finally(() => copy.close());
+  await rename(`${path}.part`, path);
+}
+
+/** Returns undefined if the set is unknown or too large. */
+async function deletedKeys(readAt: ReadAt, after: number | undefined): Promise<Set<string> | undefined> {
+  if (after === undefined || (await compactedRevision(readAt)) > after) return undefined;
+  const keys = new Set<string>();
+  await scanStoredChanges(readAt, Number.MAX_SAFE_INTEGER, async ({ revision, operation, key }) => {
+    if (revision <= after) return false;
+    if (operation === 'delete') keys.add(textOf(key));
+    return keys.size <= deletedKeysMax;
+  });
+  return keys.size <= deletedKeysMax ? keys : undefined;
+}
+
+function textOf(key: Uint8Array): string {
+  return Buffer.from(key).toString('latin1');
+}
