@@ -88,12 +88,7 @@ async function measure(loaded: LoadedCluster): Promise<Omit<Result, 'peakMB'>> {
   const log = await showDelete(loaded);
   await etcdctl(cluster, 'put', '/later', '1');
   await run(loaded, 'compact', '--yes');
-  const restart = await run(
-    loaded,
-    'restart',
-    '--yes',
-    ...(cluster.nodes.length === 1 ? ['--confirm', cluster.name] : []),
-  );
+  const restart = await run(loaded, 'restart', '--yes');
   const undelete = await run(loaded, 'data', 'restore', deletedPrefix, '--until', before, '--yes');
   if (!undelete.stdout.startsWith('100 keys restored')) throw new Error(undelete.stdout);
   const restore = await run(loaded, 'restore', '--until', before, '--yes', '--confirm', cluster.name);
