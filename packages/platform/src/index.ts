@@ -1,3 +1,4 @@
+export { allocatePage, collectGarbage } from './files/buffers.js';
 export { FileError } from './files/file-error.js';
 export type { FileStatus, Files, Owner, WriteOptions } from './files/files.js';
 export { chownAndSyncTree, syncDirectory } from './files/fsync.js';

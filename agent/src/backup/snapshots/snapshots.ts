@@ -10,7 +10,6 @@ import {
   type StoredSnapshot,
 } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { collectGarbage } from '../../host/collect-garbage.js';
 import { type AnnouncedFile, beginUpload, partialPath, receivePiece } from '../../host/file-upload.js';
 import { SingleTask } from '../../host/single-task.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
@@ -25,7 +24,6 @@ import { removeTestRestores, testRestore } from './test-restore.js';
 
 /** Size of one WAL segment. A restore needs this much disk space in addition to the size of the database. */
 const walBytes = 64 * 1024 ** 2;
-const collectEveryBytes = 32 * pieceBytesMax;
 /** Bounds the unwritten data that could delay etcd's syncs. The checksum detects a part that a power cut has lost. */
 const syncEveryBytes = 32 * pieceBytesMax;
 
@@ -124,7 +122,6 @@ export class Snapshots {
   async read(sha256: string, offset: number): Promise<{ bytes: number; attachment: Uint8Array }> {
     const store = await this.store();
     const snapshot = await this.require(store, sha256);
-    if (offset > 0 && offset % collectEveryBytes === 0) collectGarbage();
     const attachment = await this.host.files.readRange(store.pathOf(snapshot), offset, pieceBytesMax);
     return { bytes: snapshot.bytes, attachment };
   }

@@ -1,7 +1,6 @@
 /** Streams a snapshot from etcd to a local file. */
 import { connectSnapshots, type EtcdConnection } from '@etcd-agent/etcd';
-import { grpcStream, PartialFile } from '@etcd-agent/platform';
-import { collectGarbage } from '../../host/collect-garbage.js';
+import { collectGarbage, grpcStream, PartialFile } from '@etcd-agent/platform';
 
 const stallMsMax = 30_000;
 const callMsMax = 10_000;

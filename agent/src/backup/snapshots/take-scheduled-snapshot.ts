@@ -5,10 +5,10 @@
 import { join } from 'node:path';
 import { BoltError, readBackend } from '@etcd-agent/etcd';
 import type { Priority } from '@etcd-agent/platform';
+import { collectGarbage } from '@etcd-agent/platform';
 import { Fault, type MemberSpec, type StoredSnapshot } from '@etcd-agent/protocol';
 import { clientCredentials } from '../../certificates/client-certificate.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import { collectGarbage } from '../../host/collect-garbage.js';
 import { ownEndpoint } from '../../member/own-endpoint.js';
 import { supersededSnapshots } from './plan/plan-snapshot.js';
 import { assertRestorable } from './requirements.js';

@@ -2,11 +2,13 @@
  * Operations on files that are too large to fit in memory: writing a file in chunks, hashing it, and pointing a symlink
  * at it. See the `Files` interface for other disk operations.
  */
+
 import { createHash } from 'node:crypto';
 import { constants, readSync } from 'node:fs';
 import { open, readlink, rename, symlink, unlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
+import { allocatePage } from './buffers.js';
 import { asFileError, errnoOf, missingAsUndefined } from './file-error.js';
 import { syncDirectory } from './fsync.js';
 
@@ -71,7 +73,7 @@ export async function withFileReader<T>(
       await setImmediate();
       yieldedMs = performance.now();
     }
-    const buffer = Buffer.allocUnsafe(length);
+    const buffer = allocatePage(length);
     return buffer.subarray(0, readSync(handle.fd, buffer, 0, length, offset));
   }).finally(() => handle.close());
 }

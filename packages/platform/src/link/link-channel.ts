@@ -2,8 +2,10 @@
  * Wraps a WebSocket as a channel of frames. Adds keepalive pings, limits the send queue, and buffers incoming
  * frames until a listener is attached.
  */
+
 import type { TLSSocket } from 'node:tls';
 import type { WebSocket } from 'ws';
+import { countGarbage } from '../files/buffers.js';
 
 /** Limits supplied by the protocol layer. Durations are in milliseconds, and sizes are in bytes. */
 export interface LinkLimits {
@@ -62,6 +64,7 @@ export function createLinkChannel(ws: WebSocket, socket: TLSSocket, limits: Link
     if (isClosing) return;
     if (!isBinary) return frame(data.toString());
     const bytes = data as Buffer;
+    countGarbage(bytes.length);
     const separator = bytes.indexOf(0);
     // The decoder rejects an empty string.
     if (separator === -1) return frame('');
@@ -102,6 +105,7 @@ export function createLinkChannel(ws: WebSocket, socket: TLSSocket, limits: Link
     exportKey: (label, bytes) => socket.exportKeyingMaterial(bytes, label, Buffer.alloc(0)),
     send(text, attachment) {
       if (ws.readyState !== ws.OPEN) return;
+      countGarbage(attachment?.length ?? 0);
       ws.send(attachment === undefined ? text : Buffer.concat([Buffer.from(`${text}\0`), attachment]));
       if (ws.bufferedAmount > limits.bufferedBytesMax) {
         ws.close(overloaded, 'send buffer full: the peer is not reading');

@@ -10,7 +10,7 @@ import {
   type WalFiles,
   walHeadBytes,
 } from '@etcd-agent/etcd';
-import { collectGarbage } from '../../../host/collect-garbage.js';
+import { collectGarbage } from '@etcd-agent/platform';
 import { walFiles } from '../../../member/data/wal-files.js';
 import type { ArchiveHost } from './archive-host.js';
 import type { Round } from './round.js';

@@ -7,9 +7,8 @@ import {
   type Segment,
   segmentBytesMax,
 } from '@etcd-agent/etcd';
-import { appendAt, linuxFiles, sha256OfFile } from '@etcd-agent/platform';
+import { appendAt, collectGarbage, linuxFiles, sha256OfFile } from '@etcd-agent/platform';
 import { type ReplayTarget, sizeText } from '@etcd-agent/protocol';
-import { collectGarbage } from '../../../host/collect-garbage.js';
 import type { Base } from '../archive/layout.js';
 import { defragment } from './defragment.js';
 import { feed } from './feed.js';

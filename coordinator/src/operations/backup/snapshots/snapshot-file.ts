@@ -1,4 +1,5 @@
 /** Checks a local snapshot file's integrity, and reads its revision and source cluster. */
+
 import { resolve } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import {
@@ -12,6 +13,7 @@ import {
   replayMemberName,
   SnapshotDigest,
 } from '@etcd-agent/etcd';
+import { allocatePage } from '@etcd-agent/platform';
 import { snapshotBytesMax } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusals } from '../../../base/advice/refusals.js';
@@ -93,7 +95,7 @@ export async function readSnapshot<T>(path: string, read: (readAt: ReadAt) => Pr
         await setImmediate();
         yieldedAt = system.clock.monotonicMs();
       }
-      const buffer = Buffer.allocUnsafe(length);
+      const buffer = allocatePage(length);
       return buffer.subarray(0, localDisk.readSync(handle.fd, buffer, 0, length, offset));
     });
   } catch (error) {

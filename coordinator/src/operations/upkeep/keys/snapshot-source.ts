@@ -1,7 +1,9 @@
 /** A verified snapshot as the source of `data restore`. The file stays open, so it can be pruned or renamed meanwhile. */
+
 import { closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
 import { BoltError, type KeyRange, type StoredKey, snapshotKeys } from '@etcd-agent/etcd';
+import { allocatePage } from '@etcd-agent/platform';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import { checkSnapshotFile, type SnapshotFile } from '../../backup/snapshots/snapshot-file.js';
@@ -51,7 +53,7 @@ export class SnapshotSource {
   private async read(offset: number, length: number): Promise<Uint8Array> {
     this.reads += 1;
     if (this.reads % readsPerTurn === 0) await setImmediate();
-    const buffer = Buffer.allocUnsafe(length);
+    const buffer = allocatePage(length);
     return buffer.subarray(0, readSync(this.descriptor, buffer, 0, length, offset));
   }
 }
