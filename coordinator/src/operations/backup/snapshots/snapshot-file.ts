@@ -2,6 +2,7 @@
 
 import { resolve } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
 import {
   type Backend,
   BoltError,
@@ -25,6 +26,8 @@ import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 
 /** The longest time that reads keep the event loop from serving connections and signals. */
 const blockMsMax = 20;
+/** The launcher disables the optimizing compiler, which pays off for scans of a file of this size. */
+const optimizedBytesMin = 64 * 1024 ** 2;
 
 export interface SnapshotFile {
   readonly path: string;
@@ -62,6 +65,7 @@ export async function checkSnapshotFile(
       exit: 'usage',
       what: `${path} is too large to be a snapshot (${status.size} bytes)`,
     });
+  if (status.size >= optimizedBytesMin) setFlagsFromString('--opt');
   const digest = new SnapshotDigest();
   await localDisk.readChunks(path, (chunk) => {
     digest.update(chunk);
