@@ -164,7 +164,10 @@ async function isOfThisCluster(
     });
     try {
       const { hash, compactRevision } = await hashIfItAnswers(admin, content.revision);
-      if (compactRevision === content.compactRevision) return { node: name, equal: hash === content.hash };
+      // The other members have the same compaction, and each would read its whole database to say so.
+      return compactRevision === content.compactRevision
+        ? { node: name, equal: hash === content.hash }
+        : undefined;
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
     } finally {

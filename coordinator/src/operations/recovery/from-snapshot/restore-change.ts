@@ -108,7 +108,10 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
       const content = await progress.phase(`Send the snapshot to ${nodes.join(', ')} and test it`, (report) =>
         sendAndTest(sent, links, report, etcd.change?.program),
       );
-      this.tested = { file: sent, content, locks, ...(await observeOrigin(cluster, sent, content)) };
+      const origin = await progress.phase('Compare the snapshot with the cluster', () =>
+        observeOrigin(cluster, sent, content),
+      );
+      this.tested = { file: sent, content, locks, ...origin };
     } else await resendWhereMissing(this.tested.file, links, progress);
     const [facts, before, snapshot] = await Promise.all([
       observeFacts(),
