@@ -199,8 +199,10 @@ const rules: readonly ImportRule[] = [
       mentions(/\b(Date\.now|new Date\(\)|performance|hrtime|Math\.random|set(Timeout|Interval|Immediate))/)(
         source,
       ) ??
-      platformValues(source).find((name) => !['linuxFiles', 'systemClock'].includes(name)) ??
-      // These two may be the default value of a parameter, for callers outside the archive.
+      platformValues(source).find(
+        (name) => !['collectGarbage', 'linuxFiles', 'systemClock'].includes(name),
+      ) ??
+      // The real files and clock may be the default value of a parameter, for callers outside the archive.
       mentions(
         /(?<!import \{[^}]*|: (Files|Clock) = )\b(linuxFiles|systemClock)\b|= (linuxFiles|systemClock);/,
       )(source),

@@ -1,6 +1,5 @@
 /** Implements `coordinator apply -f FILE`. */
 
-import { withTimerNote } from '../security/certs.js';
 import { resolve } from 'node:path';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
@@ -23,6 +22,7 @@ import type { Options } from '../../definitions/index.js';
 import { rebuildSteps } from '../recovery/rebuild.js';
 import { resumeRestore } from '../recovery/restore.js';
 import { restoredView } from '../recovery/restore-view.js';
+import { withTimerNote } from '../security/certs.js';
 import { appliedView, applyPreview, plannedView, storedTopologyView } from './apply-view.js';
 
 export async function apply(context: CommandContext, flags: Options<'apply'>): Promise<View> {
@@ -56,7 +56,8 @@ export async function apply(context: CommandContext, flags: Options<'apply'>): P
   if (outcome.kind !== 'done')
     return plannedView(plan, observed, request, { notes: outcome.notes, exitCode: flags.exitCode });
   await forgetConvergeFile(context.stateDir);
-  if (plan.kind !== 'store') return withTimerNote(context, appliedView(plan, observed, outcome.result!, file));
+  if (plan.kind !== 'store')
+    return withTimerNote(context, appliedView(plan, observed, outcome.result!, file));
   const needsHosts =
     observed.record === undefined && (await readLostCluster(observed.cluster.state)) !== undefined;
   return storedTopologyView(

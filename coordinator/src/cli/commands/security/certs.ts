@@ -1,5 +1,5 @@
 /** `coordinator certs check` and `certs renew`, and the automatic renewal that follows some other commands. */
-import { renewalTimerNotes } from '../../../operations/security/certificates/renewal-timer.js';
+
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { type Note, nextStep } from '../../../base/advice/next-step.js';
 import { refusals } from '../../../base/advice/refusals.js';
@@ -17,6 +17,7 @@ import {
 } from '../../../cluster/status/security/certificates.js';
 import { numbered, resultOfChange, runChange } from '../../../operations/runner/run-change.js';
 import { isRenewalDue, RenewChange, type Renewed } from '../../../operations/security/certificates/renew.js';
+import { renewalTimerNotes } from '../../../operations/security/certificates/renewal-timer.js';
 import type { Options } from '../../definitions/index.js';
 import { table } from '../../output/table.js';
 

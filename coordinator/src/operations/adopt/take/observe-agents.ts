@@ -1,7 +1,7 @@
 /** Asks the agents how far the adoption of their nodes has progressed. */
-import { limits as linkLimits } from '@etcd-agent/protocol';
+
 import { observeUntil, systemClock } from '@etcd-agent/platform';
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
+import { ignoreUnknownMethod, limits as linkLimits } from '@etcd-agent/protocol';
 import { askAgents, type FailedAgent } from '../../../cluster/agents/ask-agents.js';
 import { requireAgents } from '../../../cluster/agents/plan/require-agents.js';
 import type { Reached } from '../../../cluster/link/connect.js';

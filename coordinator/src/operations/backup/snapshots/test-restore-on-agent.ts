@@ -2,9 +2,7 @@
  * Runs a test restore on an agent, because etcd may not be installed on the coordinator's host. The file is uploaded,
  * tested and then removed from the agent.
  */
-import { limits } from '@etcd-agent/protocol';
-import { followTask } from '../../../cluster/link/follow-task.js';
-import { Fault, type SnapshotContent, type StoredSnapshot, sizeText } from '@etcd-agent/protocol';
+import { Fault, limits, type SnapshotContent, type StoredSnapshot, sizeText } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { Failure } from '../../../base/failure.js';
 import { byPercent, type Progress } from '../../../base/progress.js';
@@ -13,6 +11,7 @@ import { installedEtcds } from '../../../cluster/agents/etcd-versions.js';
 import { newestOf } from '../../../cluster/agents/plan/versions.js';
 import { nodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
+import { followTask } from '../../../cluster/link/follow-task.js';
 import { openLocalFile, sendFile } from '../../../cluster/link/send-file.js';
 import { waitingWhileBusy } from '../../../cluster/link/wait-while-busy.js';
 import { type Cluster, nodeAddressOf } from '../../../cluster/record/open-cluster.js';
@@ -104,7 +103,7 @@ function verifyStored(
   progress: Progress,
 ): Promise<StoredSnapshot> {
   return progress.phase(`Test restore on ${link.nodeAddress.name}`, (report) =>
- followTask(link, report, link.call('snapshot.verify', { sha256, trial: true }, limits.dataRequestMsMax)),
+    followTask(link, report, link.call('snapshot.verify', { sha256, trial: true }, limits.dataRequestMsMax)),
   );
 }
 

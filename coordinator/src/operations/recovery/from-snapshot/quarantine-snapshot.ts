@@ -1,7 +1,7 @@
 /** Takes snapshots of quarantined member data, including any uncommitted entries at the end of the raft log. */
 
-import { limits } from '@etcd-agent/protocol';
 import { comparePositions } from '@etcd-agent/etcd';
+import { limits } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { Failure } from '../../../base/failure.js';
 import { localDisk } from '../../../base/local-disk.js';

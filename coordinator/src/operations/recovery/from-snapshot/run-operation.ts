@@ -2,9 +2,9 @@
  * Runs or resumes `restore` or `restore undo` across the cluster. Every step is idempotent, and agents skip work they
  * have already done, so the cluster record is the only saved state required to resume.
  */
-import { limits } from '@etcd-agent/protocol';
+
 import { forgetTokens, quorum } from '@etcd-agent/etcd';
-import { type ClusterOperation, Fault, ignoreUnknownMethod } from '@etcd-agent/protocol';
+import { type ClusterOperation, Fault, ignoreUnknownMethod, limits } from '@etcd-agent/protocol';
 import { coordinator, storedCommand } from '../../../base/advice/coordinator.js';
 import type { Remedy } from '../../../base/failure.js';
 import { Failure } from '../../../base/failure.js';
@@ -144,7 +144,9 @@ export async function runOperation(
           await announce({ ...record, readdressing: undefined, underWay: { ...operation, snapshot } });
         });
       if (switchTo !== undefined) await switchEtcd(switchTo);
-      await all('Restore the snapshot on every node', (link) => link.call('operation.place', id, limits.dataRequestMsMax));
+      await all('Restore the snapshot on every node', (link) =>
+        link.call('operation.place', id, limits.dataRequestMsMax),
+      );
       dataNodes.push(...links);
       break;
     case 'undo':

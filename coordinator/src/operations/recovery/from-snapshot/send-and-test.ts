@@ -4,16 +4,15 @@
  */
 import { withOverlay } from '@etcd-agent/etcd';
 import type { SnapshotContent } from '@etcd-agent/protocol';
-import { sizeText } from '@etcd-agent/protocol';
+import { limits, sizeText } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { Failure } from '../../../base/failure.js';
 import { byPercent, type PhaseReport, type Progress } from '../../../base/progress.js';
 import { runOnAllAgents } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
+import { followTask } from '../../../cluster/link/follow-task.js';
 import { openLocalFile, sendFile } from '../../../cluster/link/send-file.js';
 import { waitingWhileBusy } from '../../../cluster/link/wait-while-busy.js';
-import { limits } from '@etcd-agent/protocol';
-import { followTask } from '../../../cluster/link/follow-task.js';
 import type { RestorableFile } from './restorable-file.js';
 
 /** Progress is reported each time the upload advances by this many percentage points. */
@@ -45,10 +44,11 @@ export async function sendAndTest(
       );
       await sendFile(link, 'snapshot', file, (received) => tell(received, bytes));
       report.note(`${name}: running a test restore`);
-      const test = program === undefined
-        ? link.call('snapshot.verify', { sha256, trial: true }, limits.dataRequestMsMax)
-        : link.call('snapshot.verifyWith', { sha256, program }, limits.dataRequestMsMax);
- return followTask(link, report, test);
+      const test =
+        program === undefined
+          ? link.call('snapshot.verify', { sha256, trial: true }, limits.dataRequestMsMax)
+          : link.call('snapshot.verifyWith', { sha256, program }, limits.dataRequestMsMax);
+      return followTask(link, report, test);
     });
     const contents = tried.flatMap(({ verified }) => verified?.content ?? []);
     const [first] = contents;

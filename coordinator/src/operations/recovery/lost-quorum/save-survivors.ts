@@ -2,11 +2,10 @@
  * Backs up a surviving member to the coordinator host before any data is moved. A snapshot is saved only if it is known
  * to contain every log entry that the plan keeps. An unchanged database proves nothing, because etcd may be loading it.
  */
-import { limits } from '@etcd-agent/protocol';
-import { followTask } from '../../../cluster/link/follow-task.js';
+
 import { join } from 'node:path';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
-import { timeText } from '@etcd-agent/protocol';
+import { limits, timeText } from '@etcd-agent/protocol';
 import { coordinator, sameCommand } from '../../../base/advice/coordinator.js';
 import { restoreCopyOf } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
@@ -14,6 +13,7 @@ import type { PhaseReport } from '../../../base/progress.js';
 import { nodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { fetchSnapshot } from '../../../cluster/link/fetch-file.js';
+import { followTask } from '../../../cluster/link/follow-task.js';
 import { waitingWhileBusy } from '../../../cluster/link/wait-while-busy.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
