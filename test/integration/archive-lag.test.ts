@@ -36,6 +36,7 @@ test('an impossible minFreeBytes pauses the archive and degrades the cluster, an
   expect(status.stdout).toMatch(new RegExp(`${node.name}: \\w+ behind: .* minFreeBytes need`));
   expect(segmentsOf(node)).toEqual(expect.arrayContaining(segments));
 
+  expect((await cluster.must(['data', 'log', '/'])).stderr).toContain('archived changes may be missing');
   await applyMinFreeBytes('0');
   await waitFor('the archive to catch up', async () => (await lagSeconds()) < 10, waitMs, 1_000);
   expect(await waitForWindows(cluster, revision)).toMatchObject([{ from: before!.from }]);

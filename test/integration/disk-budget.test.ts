@@ -79,4 +79,15 @@ describe.runIf(needs('root'))('the snapshot schedule', () => {
       /available for 8 snapshots; a full 2.00 GiB database needs 20/,
     );
   });
+
+  test('tests a replay in the space that a snapshot needs', async () => {
+    execFileSync('mount', ['-o', 'remount,size=286m', dir]);
+    cluster.writeTopology(
+      readFileSync(cluster.topologyFile, 'utf8').replace('every:', 'continuous: true, every:'),
+    );
+    await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
+    const replay = () => eventLines(cluster.nodes[0]!).find((line) => line.includes('a test replay'));
+    expect(await waitFor('a test replay', replay, waitMs)).toContain('reached revision');
+    expect(verified()).toHaveLength(2);
+  });
 });

@@ -43,6 +43,12 @@ function problemsOf(act: () => unknown): string[] {
 }
 
 describe('the configuration', () => {
+  it('does not quote an invalid credential command', () => {
+    expect(() => load('s3CredentialProcess: env TOKEN=secret tool')).toThrow(
+      /s3CredentialProcess must start with/,
+    );
+  });
+
   it('uses the documented defaults if the file is empty', () => {
     expect(load('')).toEqual({
       s3CredentialProcess: '',

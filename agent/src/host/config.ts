@@ -13,6 +13,7 @@ import * as z from 'zod';
 
 const configFileDefault = '/etc/etcd-agent/agent.yaml';
 
+const commandRule = 'must start with the absolute path of a program, and close its quotes';
 const logLevels = ['trace', 'debug', 'info', 'warn', 'error'] as const;
 const accountName = z.string().regex(/^([a-z_][a-z0-9_-]{0,31})?$/, 'is not a valid user name');
 
@@ -52,7 +53,7 @@ export const configSchema = z.strictObject({
     .string()
     .refine(
       (commandLine) => commandLine === '' || commandWords(commandLine)?.[0]?.startsWith('/'),
-      'must start with the absolute path of a program, and close its quotes',
+      commandRule,
     )
     .default(''),
   logLevel: z
@@ -145,7 +146,16 @@ export function readConfig(sources: ConfigSources): ConfigReading {
     mergeSetting(key, sources.flags[key], `flag ${flagName(key)}`, merged, problems);
   }
   problems.push(...unknownEnvironment(sources.environment));
-  return { config: configSchema.parse(merged), problems };
+  return { config: configSchema.parse(merged), problems: problems.map(withoutCommand) };
+}
+
+/** A message normally quotes the invalid value, but a command's arguments may be secret. */
+function withoutCommand(problem: Problem): Problem {
+  const key = 's3CredentialProcess';
+  const isCommand =
+    problem.path === key ||
+    [environmentName(key), flagName(key)].some((name) => problem.where.endsWith(name));
+  return isCommand ? { ...problem, message: commandRule } : problem;
 }
 
 /** Reads one line of an invalid file, so that a mistake on another line does not hide `stateDir`, for example. */

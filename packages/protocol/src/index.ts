@@ -1,5 +1,5 @@
 export { isBackupOverdue, snapshotGracePeriods } from './backup-overdue.js';
-export { archiveFloorBytes, etcdReserveBytes, snapshotReserveBytes } from './disk-needs.js';
+export { archiveFloorBytes, etcdReserveBytes, replayFloorBytes, snapshotReserveBytes } from './disk-needs.js';
 export {
   type CallerRole,
   caGeneration,

@@ -4,7 +4,6 @@ import { effectiveQuota, replayObjection } from '@etcd-agent/etcd';
 import { describeResult, type Priority } from '@etcd-agent/platform';
 import {
   type AgentMethods,
-  etcdReserveBytes,
   Fault,
   historyLimits,
   historyOf,
@@ -12,6 +11,7 @@ import {
   type Params,
   type Recoverable,
   type ResultOf,
+  replayFloorBytes,
   type StoredSnapshot,
 } from '@etcd-agent/protocol';
 import * as z from 'zod';
@@ -22,6 +22,7 @@ import { partialPath } from '../../host/file-upload.js';
 import { launcherOf } from '../../host/launcher.js';
 import { runInWorker } from '../../host/worker-process.js';
 import { findRestoreProgram } from '../../member/binary/restore-program.js';
+import { deviceOf } from '../../member/data/file-systems.js';
 import { ownEndpoint } from '../../member/own-endpoint.js';
 import type { LogArchive } from '../snapshots/schedule.js';
 import type { SnapshotStore } from '../snapshots/snapshot-store.js';
@@ -225,10 +226,15 @@ export class KeyHistory implements LogArchive {
     act: (options: ReplayOptions, store: SnapshotStore) => Promise<T>,
   ): Promise<T> {
     return this.snapshots.withTestDirectory('replaying the log', async (store) => {
-      const [program, { etcd }] = await Promise.all([findRestoreProgram(this.host), this.spec()]);
+      const [program, { etcd, snapshots }] = await Promise.all([findRestoreProgram(this.host), this.spec()]);
       const objection = replayObjection(program.etcd.version);
       if (objection !== undefined) throw new Fault('refused', objection);
-      const reserveBytes = etcdReserveBytes(this.timeline.position?.status.dbSizeBytes ?? 0);
+      const { files } = this.host;
+      const reserveBytes = replayFloorBytes(
+        this.timeline.position?.status.dbSizeBytes ?? 0,
+        snapshots?.minFreeBytes ?? Number.POSITIVE_INFINITY,
+        (await deviceOf(files, etcd.dataDir)) === (await deviceOf(files, store.directory)),
+      );
       const { heartbeatInterval, electionTimeout } = etcd;
       const launcher = await launcherOf(this.host, priority);
       return act(

@@ -1,7 +1,6 @@
 /** Applies `planDisk` to each file system. The snapshot schedule calls it, even if the topology has no snapshots. */
 
 import {
-  archiveFloorBytes,
   type DiskBudgetView,
   etcdReserveBytes,
   historyOf,
@@ -16,13 +15,13 @@ import type { Healer } from '../../heal/healer.js';
 import { isEtcdRunning } from '../../heal/plan/conditions.js';
 import { isAnyDefragmenting } from '../../heal/plan/maintenance/maintenance-scope.js';
 import type { AgentHost } from '../../host/agent-host.js';
+import { deviceOf } from '../../member/data/file-systems.js';
 import { findQuarantines } from '../disk-report/disk-report.js';
 import type { Archiver } from '../history/archiver.js';
 import type { SpaceBudget } from '../snapshots/schedule.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
-import { deviceOf } from './file-systems.js';
 import { logItems, quarantineItems, type StoredItem, snapshotItems, TemporaryFiles } from './inventory.js';
-import { type DiskNeeds, headroomBytes, planDisk, totalBytes } from './plan/plan-disk.js';
+import { type DiskNeeds, planDisk, totalBytes } from './plan/plan-disk.js';
 import { shortRetention } from './plan/short-retention.js';
 
 const intervalMs = 60_000;
@@ -111,7 +110,7 @@ export class DiskBudget implements SpaceBudget {
     const etcdBytes = etcdReserveBytes(dbSizeBytes);
     const needs: DiskNeeds = {
       etcdBytes: isShared ? etcdBytes : 0,
-      archiveBytes: policy?.continuous ? archiveFloorBytes(dbSizeBytes, policy.minFreeBytes, false) : 0,
+      archiveBytes: policy?.continuous ? etcdBytes + policy.minFreeBytes : 0,
       snapshotBytes: policy ? snapshotReserveBytes(dbSizeBytes, policy.minFreeBytes) : 0,
       isSnapshotStarting,
     };
@@ -126,8 +125,7 @@ export class DiskBudget implements SpaceBudget {
       clock.now().getTime(),
     );
     const others = [...(await this.temporaryFiles.list(store, stored)), ...(isShared ? quarantines : [])];
-    const isShort =
-      freeBytes < Math.max(needs.etcdBytes, needs.snapshotBytes, needs.archiveBytes + headroomBytes);
+    const isShort = freeBytes < Math.max(needs.etcdBytes, needs.snapshotBytes);
     const logs = isShort ? await logItems(this.host, store, snapshots, historyOf(spec.cluster)) : [];
     const plan = planDisk(freeBytes, [...snapshots, ...logs, ...others], needs);
     this.reclaimableBytes = plan.reclaimableBytes;

@@ -1,17 +1,11 @@
-/** Finds out which directories share a file system. */
-import { dirname } from 'node:path';
+/** Measures the file systems of etcd's data and the snapshots. */
+
 import type { Files } from '@etcd-agent/platform';
 import type { AgentMethods, ResultOf } from '@etcd-agent/protocol';
+import { deviceOf } from '../../member/data/file-systems.js';
 import { databaseOf } from '../../member/data/read-database.js';
 import { SnapshotStore } from '../snapshots/snapshot-store.js';
 import { totalBytes } from './plan/plan-disk.js';
-
-/** If the path does not exist yet, uses its nearest existing ancestor. */
-export async function deviceOf(files: Files, path: string): Promise<number> {
-  const status = await files.stat(path);
-  if ('dev' in status) return status.dev;
-  return path === '/' ? 0 : deviceOf(files, dirname(path));
-}
 
 export async function fileBytes(files: Files, path: string): Promise<number> {
   const status = await files.stat(path);

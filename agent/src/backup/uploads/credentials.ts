@@ -47,6 +47,11 @@ export async function renewCredentials(host: Host): Promise<UploadStatus['failur
   return readRenewalFailure(host);
 }
 
+export async function forgetCredentials(host: Host): Promise<void> {
+  const program = programOf(host);
+  if (program !== undefined) await cacheOf(program).save(undefined);
+}
+
 export async function readRenewalFailure(host: Host): Promise<UploadStatus['failure']> {
   const program = programOf(host);
   const failure = program && (await cacheOf(program).read())?.failure;

@@ -17,7 +17,7 @@ import {
 import { Loop } from '../../host/loop.js';
 import { Mutex } from '../../host/mutex.js';
 import type { EventLog } from '../../host/state/events.js';
-import { readRenewalFailure, renewCredentials, workerConfig } from './credentials.js';
+import { forgetCredentials, readRenewalFailure, renewCredentials, workerConfig } from './credentials.js';
 import { DateCheck } from './date-check.js';
 import type { QueuedSnapshot, RunJob, Sender } from './job.js';
 import { destinationOf, type Progress, type UploadHost, UploadStore } from './upload-store.js';
@@ -100,6 +100,7 @@ export class Uploader {
       if (config === undefined) await this.store.saveConfig(undefined);
       if (digestOf(config) === digestOf(stored)) return;
       if (config !== undefined) await this.store.saveConfig(config);
+      else await forgetCredentials(this.host);
       this.failures = 0;
       this.worker.abort();
       if (!this.loop.isClosed) this.worker = new AbortController();

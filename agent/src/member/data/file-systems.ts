@@ -2,7 +2,10 @@
  * Tracks which file systems hold the member's data directory and WAL. This lets the agent distinguish deleted data,
  * which it repairs, from an unmounted volume, which it must not write to.
  */
+
+import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import type { Files } from '@etcd-agent/platform';
 import { Fault, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { HealMemory } from '../../host/state/memory.js';
@@ -64,4 +67,11 @@ export async function requireWalDisk(
   const why = await unmountedWalDisk(host, etcd);
   if (why !== undefined)
     throw new Fault('refused', why, `mount the WAL disk on ${node}, then run the same command again`);
+}
+
+/** If the path does not exist yet, uses its nearest existing ancestor. */
+export async function deviceOf(files: Files, path: string): Promise<number> {
+  const status = await files.stat(path);
+  if ('dev' in status) return status.dev;
+  return path === '/' ? 0 : deviceOf(files, dirname(path));
 }

@@ -48,7 +48,7 @@ export interface CredentialProcessOptions {
 }
 
 export function credentialProcessError(message: string): OffsiteError {
-  const advice = 'Run the program on that host to see its output, which is never logged.';
+  const advice = 'Run the whole configured command on that host to see its output, which is never logged.';
   return new OffsiteError('credentialProcessFailed', message, advice);
 }
 

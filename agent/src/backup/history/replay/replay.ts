@@ -94,6 +94,6 @@ async function requireSpace({ directory, reserveBytes }: ReplayOptions, bytes: n
   const freeBytes = await linuxFiles.freeBytes(directory);
   if (freeBytes < reserveBytes + bytes)
     throw new Error(
-      `${directory} has ${sizeText(freeBytes)} free, but the replay and etcd need more than ${sizeText(reserveBytes + bytes)}`,
+      `${directory} has ${sizeText(freeBytes)} free, but the replay and etcd need more than ${sizeText(reserveBytes + bytes)}; free up disk space there`,
     );
 }

@@ -37,6 +37,10 @@ test('the newest log gives way only to etcd, or to the snapshot that replaces it
   expect(removed(0, { etcdBytes: 99 * GiB })).toBe('quarantine previous log');
 });
 
+test('a small database keeps its history on a disk that barely meets every need', () => {
+  expect(removed(0.28, { etcdBytes: 0, archiveBytes: 0.26 * GiB, snapshotBytes: 0.27 * GiB })).toBe('');
+});
+
 test('a mistyped minFreeBytes deletes nothing', () => {
   expect(removed(8, { archiveBytes: 1e15, snapshotBytes: 1e15, isSnapshotStarting: true })).toBe('');
 });

@@ -36,9 +36,6 @@ export interface DiskPlan<Item> {
   readonly reclaimableBytes: number;
 }
 
-/** Lets the archive grow between two plans. */
-export const headroomBytes = 256 * 1024 ** 2;
-
 export function planDisk<Item extends DiskItem>(
   freeBytes: number,
   items: readonly Item[],
@@ -63,8 +60,7 @@ export function planDisk<Item extends DiskItem>(
   const startsSnapshot = isSnapshotStarting && snapshotBytes <= attainableBytes + totalBytes(newestLog);
   const urgentBytes = Math.max(etcdBytes, startsSnapshot ? snapshotBytes : 0);
   const attainable = [archiveBytes, snapshotBytes].filter((bytes) => bytes <= attainableBytes);
-  const headroom = archiveBytes > 0 && archiveBytes <= attainableBytes ? archiveBytes + headroomBytes : 0;
-  freeUpTo(Math.max(urgentBytes, headroom, ...attainable), history);
+  freeUpTo(Math.max(urgentBytes, ...attainable), history);
   freeUpTo(urgentBytes, newestLog);
   return { remove, reclaimableBytes: totalBytes([...history, ...newestLog]) };
 }

@@ -24,7 +24,7 @@ export async function checkDiskCapacity(
     const log = policy?.continuous ? ' plus the log archive' : '';
     const message = `${sizeText(availableBytes)} available for ${uses}; a full ${sizeText(quota)} database needs ${sizeText(neededBytes)}${log}`;
     return finding(nodeAddress, 'disk-budget', availableBytes < neededBytes ? 'warn' : 'ok', message, {
-      next: `enlarge the file system of ${path}, or lower ${policy ? 'snapshots.keep or ' : ''}the quota`,
+      next: `enlarge the file system of ${path}, or lower ${policy ? `snapshots.keep, snapshots.minFreeBytes (${sizeText(policy.minFreeBytes)}) or ` : ''}the quota`,
     });
   });
 }

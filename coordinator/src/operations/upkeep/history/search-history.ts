@@ -119,8 +119,17 @@ async function rankHosts(links: readonly NodeLink[], search: Search): Promise<Ho
 
 async function healthWarnings(link: NodeLink): Promise<string[]> {
   const view = await link.call('peer.view', {}).catch(() => undefined);
-  if (view?.etcd === 'healthy') return [];
+  if (view?.etcd === 'healthy') return archiveWarnings(link);
   return [`etcd is not healthy on ${link.nodeAddress.name}, so the newest changes may be missing`];
+}
+
+/** A paused archive looks like a gap, although it still has the older changes and may catch up. */
+async function archiveWarnings(link: NodeLink): Promise<string[]> {
+  const problem = (await link.call('peer.archive', {}).catch(() => undefined))?.archive?.problem;
+  if (problem?.kind !== 'archive') return [];
+  return [
+    `archived changes may be missing until the archive on ${link.nodeAddress.name} resumes: ${problem.text}`,
+  ];
 }
 
 async function read(
