@@ -100,8 +100,9 @@ test('status reports why scheduled snapshots fail, and stays degraded even if th
   await waitFor(
     'a degraded status',
     async () => {
-      const future = new Date(Date.now() + 3_600_000);
-      utimesSync(join(cluster.stateDir, 'cluster.yaml'), future, future);
+      // The grace period is 20 s in either direction, so this leaves a slow command 35 s.
+      const soon = new Date(Date.now() + 15_000);
+      utimesSync(join(cluster.stateDir, 'cluster.yaml'), soon, soon);
       return (await cluster.coordinator(['status'])).code === 3;
     },
     120_000,
