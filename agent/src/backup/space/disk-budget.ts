@@ -4,7 +4,6 @@ import {
   type DiskBudgetView,
   etcdReserveBytes,
   historyOf,
-  type MemberSpec,
   type StoredSnapshot,
   sizeText,
   snapshotCluster,
@@ -75,7 +74,7 @@ export class DiskBudget implements SpaceBudget {
     const dbSizeBytes = observed.own.kind === 'answers' ? observed.own.dbSizeBytes : leaderBytes;
     this.planned = { atMs, generation: spec.generation, dbSizeBytes };
     try {
-      await this.remove(await this.plan(spec, stored, moment === 'beforeSnapshot'));
+      await this.remove(await this.plan(assessment, stored, moment === 'beforeSnapshot'));
     } catch (error) {
       this.host.log.warn({ err: error }, 'cannot apply the disk budget');
     }
@@ -91,7 +90,7 @@ export class DiskBudget implements SpaceBudget {
   }
 
   private async plan(
-    spec: MemberSpec,
+    { spec, observed }: Assessment,
     stored: readonly StoredSnapshot[],
     isSnapshotStarting: boolean,
   ): Promise<StoredItem[]> {
@@ -108,7 +107,9 @@ export class DiskBudget implements SpaceBudget {
       else if (item.retention === 'expired') quarantines.push({ ...item, bytes: 0 });
 
     const etcdBytes = etcdReserveBytes(dbSizeBytes);
+    const isServing = observed.own.kind === 'answers' && observed.own.healthy;
     const needs: DiskNeeds = {
+      isClusterDown: !isServing && observed.cluster.kind !== 'known',
       etcdBytes: isShared ? etcdBytes : 0,
       archiveBytes: policy?.continuous ? etcdBytes + policy.minFreeBytes : 0,
       snapshotBytes: policy ? snapshotReserveBytes(dbSizeBytes, policy.minFreeBytes) : 0,
@@ -140,7 +141,7 @@ export class DiskBudget implements SpaceBudget {
     };
     this.shortRetention = policy ? shortRetention(policy, space) : null;
     if (isShared) return [...plan.remove];
-    const dataNeeds = { etcdBytes, archiveBytes: 0, snapshotBytes: 0, isSnapshotStarting: false };
+    const dataNeeds = { ...needs, etcdBytes, archiveBytes: 0, snapshotBytes: 0, isSnapshotStarting: false };
     return [...plan.remove, ...planDisk(await files.freeBytes(etcd.dataDir), quarantines, dataNeeds).remove];
   }
 

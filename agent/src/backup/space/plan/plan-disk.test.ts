@@ -68,3 +68,8 @@ test('no shortage deletes protected data or a file in use', () => {
   fc.assert(property, { seed: 1 });
   expect(removed(0, { etcdBytes: 1e15 }, items)).toBe('quarantine previous log');
 });
+
+test('a cluster that is down keeps its history, except for the space that etcd needs to start', () => {
+  expect([1, 0].map((free) => removed(free, { isClusterDown: true }))).toEqual(['', 'quarantine']);
+  expect(removed(0, { isClusterDown: true }, stored.slice(0, 2))).toBe('');
+});

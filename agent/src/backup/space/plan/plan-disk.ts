@@ -2,6 +2,7 @@
  * Decides what to delete from one file system. In order of priority, the space goes to etcd, the log of the newest
  * snapshot, the next snapshot, and older history. Protected data is never deleted, even for etcd.
  */
+import { etcdReserveBytes } from '@etcd-agent/protocol';
 
 export type Retention =
   /** The newest verified snapshot, and the quarantines of the latest repair and of restores. */
@@ -27,6 +28,8 @@ export interface DiskNeeds {
   readonly snapshotBytes: number;
   /** If true, a snapshot is about to replace the newest log, which may then be deleted for it. */
   readonly isSnapshotStarting: boolean;
+  /** If true, the history may be the only copy of the data. It then gives way only to the space that etcd needs to start. */
+  readonly isClusterDown?: boolean;
 }
 
 export interface DiskPlan<Item> {
@@ -39,7 +42,7 @@ export interface DiskPlan<Item> {
 export function planDisk<Item extends DiskItem>(
   freeBytes: number,
   items: readonly Item[],
-  { etcdBytes, archiveBytes, snapshotBytes, isSnapshotStarting }: DiskNeeds,
+  { etcdBytes, archiveBytes, snapshotBytes, isSnapshotStarting, isClusterDown }: DiskNeeds,
 ): DiskPlan<Item> {
   const select = (retention: Retention) =>
     items.filter((item) => item.retention === retention).sort((a, b) => b.ageMs - a.ageMs);
@@ -54,6 +57,11 @@ export function planDisk<Item extends DiskItem>(
       remove.push(candidates.shift()!);
     }
   };
+
+  if (isClusterDown) {
+    freeUpTo(Math.min(etcdBytes, etcdReserveBytes(0)), history);
+    return { remove, reclaimableBytes: totalBytes([...history, ...newestLog]) };
+  }
 
   // Nothing is deleted for a need that cannot be met, such as a mistyped minFreeBytes. Only etcd takes what it can get.
   const attainableBytes = availableBytes + totalBytes(history);
