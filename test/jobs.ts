@@ -59,7 +59,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/hosts/patroni.test.ts': 220,
   'test/hosts/readme.test.ts': 130,
   'test/hosts/rounds.test.ts': 90,
-  'test/hosts/sandbox.test.ts': 220,
+  'test/hosts/sandbox.test.ts': 360,
   'test/hosts/scenarios.test.ts': 240,
   'test/hosts/ssh-install.test.ts': 80,
   'test/hosts/systemd.test.ts': 150,

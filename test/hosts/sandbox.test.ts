@@ -115,6 +115,13 @@ function defineTests(lab: Lab): void {
     expect(await servicePids()).toEqual(before);
   });
 
+  test('a frozen test restore is stopped, and the schedule continues', async () => {
+    const pid = await suspendTestRestore();
+    await expect.poll(journal, { timeout: 240_000, interval: 5_000 }).toContain('made no progress for 2');
+    expect(await isRunning(pid)).toBe(false);
+    await expect.poll(unverified, patience).toEqual([]);
+  });
+
   test('a killed replay worker leaves no temporary etcd', async () => {
     const before = await servicePids();
     const pid = await suspend('pre-vot[e].--snapshot-count');

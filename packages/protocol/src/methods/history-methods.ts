@@ -1,5 +1,7 @@
 /** RPC methods for the key history and the log archive. They require agent level 10, unless noted. */
+
 import * as z from 'zod';
+import { limits } from '../rpc/limits.js';
 import { defineMethods } from '../rpc/method-table.js';
 import { instantSchema, sha256Schema } from '../schemas/scalars.js';
 import { snapshotNameSchema, storedSnapshotSchema, storedSnapshotsMax } from '../schemas/spec/snapshots.js';
@@ -12,7 +14,7 @@ export const historyLimits = {
   valueBytesMax: 4096,
   uploadedRangesMax: 16,
   /** Bounds a replay that makes progress. A stalled one fails much sooner. */
-  replayMsMax: 6 * 3_600_000,
+  replayMsMax: limits.dataRequestMsMax,
 } as const;
 
 /** Revisions, raft indexes and times in milliseconds stay far below 2^53. */
