@@ -35,11 +35,15 @@ export async function runInWorker<Result>(
   { resultSchema, timeoutMs, signal, onNoResult }: WorkerOptions<Result>,
 ): Promise<Result> {
   // In every distribution, argv[1] is a script that starts the agent. The agent's V8 flags are not passed on.
-  const exit = await runProgram(process.execPath, [process.argv[1]!, workerArguments[worker]], {
-    input: JSON.stringify(job),
-    timeoutMs,
-    signal,
-  });
+  const exit = await runProgram(
+    process.execPath,
+    [process.argv[1]!, workerArguments[worker], String(process.pid)],
+    {
+      input: JSON.stringify(job),
+      timeoutMs,
+      signal,
+    },
+  );
   try {
     return resultSchema.parse(JSON.parse(exit.stdout));
   } catch {
@@ -49,7 +53,8 @@ export async function runInWorker<Result>(
 
 /** The worker's side: executes the job on stdin, prints the result and exits. */
 export async function serveJob<Job>(execute: (job: Job) => Promise<object>): Promise<void> {
-  const parent = process.ppid;
+  // The agent may have exited while this process was starting.
+  const parent = Number(process.argv[3] ?? process.ppid);
   // The agent enforces the timeout, so the worker and the programs in its process group must not outlive it.
   setInterval(() => process.ppid === parent || process.kill(-process.pid, 'SIGKILL'), parentPollMs).unref();
   const result = await execute((await json(process.stdin)) as Job);
