@@ -107,6 +107,8 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/integration/inspect.test.ts': 20,
   'test/integration/install-packages.test.ts': 10,
   'test/integration/kube-apiserver.test.ts': 110,
+  'test/integration/kubernetes-undo.test.ts': 280,
+  'test/integration/namespace-restore.test.ts': 50,
   'test/integration/large-history.test.ts': 140,
   'test/integration/live.test.ts': 30,
   'test/integration/lost-cluster.test.ts': 100,

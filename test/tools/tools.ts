@@ -8,7 +8,13 @@ import { type EtcdVersion, etcdVersions } from '../support/etcd-binaries.js';
 import { root } from '../support/programs.js';
 import { hasRelease } from '../support/releases.js';
 import { chromiumProgram } from '../worlds/browser/chromium.js';
-import { kubeApiserver, kubeadmProgram, kubernetesVersion } from '../worlds/kubernetes/binary.js';
+import {
+  controllerManager,
+  kubeApiserver,
+  kubeadmProgram,
+  kubectl,
+  kubernetesVersion,
+} from '../worlds/kubernetes/binary.js';
 import { legacyEtcd, legacyVersion } from '../worlds/legacy/binary.js';
 import { prometheusProgram } from '../worlds/prometheus/programs.js';
 import { s3Program } from '../worlds/s3/programs.js';
@@ -36,6 +42,12 @@ export const installables = {
   },
   'etcd 3.2': fromConda(`etcd=${legacyVersion}`, 'etcd', legacyEtcd),
   'kube-apiserver': fromConda(`kubernetes-server=${kubernetesVersion}`, 'kube-apiserver', kubeApiserver),
+  'kube-controller-manager': fromConda(
+    `kubernetes-server=${kubernetesVersion}`,
+    'kube-controller-manager',
+    controllerManager,
+  ),
+  kubectl: fromConda(`kubernetes-client=${kubernetesVersion}`, 'kubectl', kubectl, '--help'),
   kubeadm: fromConda(`kubernetes-node=${kubernetesVersion}`, 'kubeadm', kubeadmProgram, 'version'),
   prometheus: {
     files: [prometheusProgram('promtool')],

@@ -60,6 +60,8 @@ const textMatch = new RegExp(
 
 /** A line may match text if it contains one of these fragments. */
 const allowedMatches = [
+  // What happens to a Kubernetes object, not a command.
+  "verdict.action === 'restore'",
   // Text that etcd, systemd, OpenSSL, Node.js, zod or yaml wrote.
   ...['authentication failed', 'authentication is not enabled', 'etcdserver: ', 'staleToken.test', 'argv'],
   ...['CERT_', '/alert/', 'getaddrinfo', 'at position'],

@@ -163,14 +163,15 @@ export {
   ownKeyPrefix,
   prefixRange,
 } from './keys/key-range.js';
-export { keyText, utf8 } from './keys/key-text.js';
+export { keyText, latin1, utf8 } from './keys/key-text.js';
+export * as kubernetes from './kubernetes/index.js';
 export type { ProcessExit } from './logs/classify-exits.js';
 export { classifyExits } from './logs/classify-exits.js';
 export type { CorruptionCode, ExitCause, OtherExitCause } from './logs/exit-patterns.js';
 export { describeExitCause, isCorruption } from './logs/exit-patterns.js';
 export { exitMessage } from './logs/log-lines.js';
 export { type SlowRead, slowReads } from './logs/slow-reads.js';
-export { Malformed } from './protobuf.js';
+export { encodeMessage, Malformed } from './protobuf.js';
 export { hasQuorum, quorum, tolerates } from './quorum.js';
 export { type QuorumProbe, type QuorumState, type QuorumTrack, trackQuorum } from './quorum-state.js';
 export { boltFile } from './testing/bolt-writer.js';

@@ -20,6 +20,7 @@ export {
 export type { DiskBudgetView } from './methods/disk-methods.js';
 export {
   type ArchiveStatus,
+  type CascadeSummary,
   historyLimits,
   historyOf,
   isArchiveDegraded,

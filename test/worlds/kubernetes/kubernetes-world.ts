@@ -11,7 +11,7 @@ import {
   waitFor,
   workspace,
 } from '../../support/index.js';
-import { kubeApiserver } from './binary.js';
+import { kubeApiserver, kubectl } from './binary.js';
 
 export const lifeMsMax = 1_200_000;
 const waitMsMax = 240_000;
@@ -19,6 +19,7 @@ const configMaps = '/api/v1/namespaces/default/configmaps';
 const functions = `
 coordinator() { "$NODE" "$COORDINATOR" "$@"; }
 etcdctl() { "$ETCDCTL" "$@"; }
+kubectl() { "$KUBECTL" --kubeconfig=kubeconfig --cache-dir=cache "$@"; }
 api() { curl -fsSk -m 15 -H 'Authorization: Bearer test' -H 'Content-Type: application/json' "https://127.0.0.1:6443$@"; }`;
 
 export class KubernetesWorld {
@@ -32,9 +33,9 @@ export class KubernetesWorld {
   private server: Running | undefined;
   private writer: Running | undefined;
 
-  async start(): Promise<void> {
+  async start(nodes = 3): Promise<void> {
     await waitFor('the network namespace', () => this.namespace.stdout() !== '');
-    await this.must(`coordinator playground up --dir playground --etcd "$ETCD" --detach
+    await this.must(`coordinator playground up --dir playground --etcd "$ETCD" --nodes ${nodes} --detach
       openssl ecparam -name prime256v1 -genkey -noout -out accounts.pem
       echo test,admin,admin,system:masters > tokens.csv`);
   }
@@ -49,18 +50,21 @@ export class KubernetesWorld {
     return outcome;
   }
 
-  /** The first call also starts a client that creates ConfigMaps until the end of the test. */
-  async restartApiServer(etcdFlags: readonly string[]): Promise<void> {
+  async startApiServer(ownFlags: readonly string[]): Promise<void> {
     this.server?.kill('SIGKILL');
     await this.server?.ended;
     const flags = [
-      ...etcdFlags,
-      '--etcd-compaction-interval=1s',
+      ...ownFlags,
       `--cert-dir=${this.dir}/serving --token-auth-file=tokens.csv`,
       '--bind-address=127.0.0.1 --advertise-address=127.0.0.1 --endpoint-reconciler-type=none',
       '--service-account-issuer=test --service-account-key-file=accounts.pem --service-account-signing-key-file=accounts.pem',
     ];
     this.server = this.spawn(`exec "$KUBE_APISERVER" ${flags.join(' ')}`);
+  }
+
+  /** The first call also starts a client that creates ConfigMaps until the end of the test. */
+  async restartApiServer(etcdFlags: readonly string[]): Promise<void> {
+    await this.startApiServer([...etcdFlags, '--etcd-compaction-interval=1s']);
     this.writer ??= this.spawn(`n=0; while sleep 0.5; do
       n=$((n + 1))
       if api ${configMaps} -o /dev/null -d '{"metadata":{"name":"write-'$n'"}}'; then echo write-$n; fi
@@ -90,7 +94,7 @@ export class KubernetesWorld {
     });
   }
 
-  private spawn(script: string): Running {
+  spawn(script: string): Running {
     const { etcd, etcdctl } = etcdBinaries(defaultEtcdVersion);
     const args = [
       '--target',
@@ -110,6 +114,7 @@ export class KubernetesWorld {
         COORDINATOR: programs.coordinator,
         COORDINATOR_STATE: `${this.dir}/playground/coordinator`,
         ETCD: etcd,
+        KUBECTL: kubectl,
         ETCDCTL: etcdctl,
         KUBE_APISERVER: kubeApiserver,
       },

@@ -123,7 +123,7 @@ export class KeyHistory implements LogArchive {
   }
 
   async changes(
-    request: Params<AgentMethods, 'history.changes'>,
+    request: Params<AgentMethods, 'history.changes'> & { readonly isUnfiltered?: boolean },
     signal: AbortSignal,
   ): ReturnType<HistoryJobs['changes']> {
     const [spec, store] = await Promise.all([this.spec(), this.snapshots.store()]);

@@ -3,7 +3,7 @@
  * never write to a data directory that etcd-agent did not create.
  */
 import { basename, dirname, join } from 'node:path';
-import { isWalSegment, readWalMetadata, walHeadBytes } from '@etcd-agent/etcd';
+import { isWalSegment, latin1, readWalMetadata, walHeadBytes } from '@etcd-agent/etcd';
 import { FileError, type FileStatus, type Files, type Owner } from '@etcd-agent/platform';
 import { type DataDirView, Fault, type MemberSpec, type OperationView } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
@@ -213,10 +213,6 @@ export async function readWal(files: Files, walDir: string): Promise<WalView> {
 
 /** Parses a WAL header. The result is cached, because the header is read every second but never changes. */
 const metadataIn = memoizeByText((head) => readWalMetadata(Buffer.from(head, 'latin1')));
-
-function latin1({ buffer, byteOffset, length }: Uint8Array): string {
-  return Buffer.from(buffer, byteOffset, length).toString('latin1');
-}
 
 /** Throws if the directory cannot be inspected, so that unreadable data is not mistaken for missing data. */
 async function inspectAll(files: Files, directory: string): Promise<void> {

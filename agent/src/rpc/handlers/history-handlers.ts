@@ -12,7 +12,7 @@ export const historyHandlers: Handlers<HistoryMethods, CallContext> = {
   'history.resolve': (params, context) => context.keyHistory.resolve(params, onDisconnect(context)),
   'history.log': async (params, context) => {
     const { changes, more, historyAfter } = await context.keyHistory.changes(
-      { ...params, history: null },
+      { ...params, history: null, isUnfiltered: true },
       onDisconnect(context),
     );
     // Older coordinators reject unknown fields.

@@ -128,6 +128,11 @@ export const maintenanceCommands = {
     options: {
       prefix: argument('[prefix]'),
       all: flag('--all', 'restore all keys instead of those under a prefix'),
+      namespace: text('--namespace <name>', 'restore a deleted Kubernetes namespace and its objects'),
+      crd: text(
+        '--crd <name>',
+        'restore a deleted CustomResourceDefinition, its objects and their dependents',
+      ),
       until,
       deleted: parsed(
         '--deleted <revisions>',
@@ -148,9 +153,16 @@ export const maintenanceCommands = {
       dryRun: dryRun('show the difference without restoring any keys'),
       keys: flag('--keys', 'list every key in the difference instead of a sample'),
       yes,
-      confirm: text('--confirm <name>', 'cluster name; required with --overwrite --yes'),
+      confirm: text(
+        '--confirm <name>',
+        'cluster name; required with --yes to overwrite keys or accept a risk',
+      ),
     },
-    examples: ['data restore /app/ --until 10m --dry-run', 'data restore /app/ --from backup.db'],
+    examples: [
+      'data restore /app/ --until 10m --dry-run',
+
+      'data restore --namespace shop',
+    ],
   }),
   compact: command({
     group: 'Maintain',

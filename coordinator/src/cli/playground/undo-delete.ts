@@ -47,7 +47,16 @@ export async function deleteAndUndo(
   const { undo, revision, lastRevision } = row;
   const restored = await dataRestore(context, {
     ...{ prefix, deleted: { revision, lastRevision }, yes: true },
-    ...{ all: false, overwrite: false, dryRun: false, keys: false, until: undefined, confirm: undefined },
+    ...{
+      all: false,
+      namespace: undefined,
+      crd: undefined,
+      overwrite: false,
+      dryRun: false,
+      keys: false,
+      until: undefined,
+      confirm: undefined,
+    },
     ...{ from: undefined, revision: undefined, recoveryFile: undefined, credentialsFile: undefined },
   });
   show(`${undo} --yes`, restored);

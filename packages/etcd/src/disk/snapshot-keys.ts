@@ -6,6 +6,7 @@
 
 import type { StoredKey } from '../keys/key-client.js';
 import type { KeyRange } from '../keys/key-range.js';
+import { latin1 } from '../keys/key-text.js';
 import { FieldReader, Malformed } from '../protobuf.js';
 import { type BoltBucket, BoltError, BoltFile, type ReadAt } from './bolt.js';
 
@@ -27,6 +28,8 @@ type Select = (key: string, lease: string) => boolean;
 
 interface Selection {
   readonly select?: Select;
+  /** Selects the updates to ignore in favor of a key's previous value, if the file has that. */
+  readonly skipsUpdate?: ((value: Uint8Array) => boolean) | undefined;
   /** An earlier revision to read instead of the snapshot's. It must not have been compacted. */
   readonly revision?: string | undefined;
 }
@@ -61,7 +64,7 @@ async function scan(
   bucket: BoltBucket,
   { from, end }: Bounds,
   bytesMax: number,
-  { select, revision: until }: Selection,
+  { select, skipsUpdate, revision: until }: Selection,
 ) {
   const index: Index = new Map();
   let bytes = 0;
@@ -72,7 +75,8 @@ async function scan(
     if (key < from || (end !== undefined && key >= end)) return;
     const sizeBefore = index.size;
     if (revision.length === tombstoneBytes || select?.(key, stored.lease) === false) index.delete(key);
-    else index.set(key, { offset: valueOffset, length: value.length });
+    else if (!index.has(key) || !skipsUpdate?.(stored.value))
+      index.set(key, { offset: valueOffset, length: value.length });
     bytes += (index.size - sizeBefore) * (key.length + entryBytes);
     if (bytes <= bytesMax || index.size < 2) return;
     const dropped = [...index.keys()].sort().slice(Math.floor(index.size * 0.75));
@@ -104,8 +108,4 @@ function decode(message: Uint8Array): StoredKey {
     throw error instanceof Malformed ? new BoltError(error.message) : error;
   }
   return stored;
-}
-
-function latin1({ buffer, byteOffset, length }: Uint8Array): string {
-  return Buffer.from(buffer, byteOffset, length).toString('latin1');
 }

@@ -7,6 +7,8 @@ import { Message } from '../protobuf.js';
 
 export interface StoredChange {
   readonly revision: number;
+  /** Zero for a delete. */
+  readonly createRevision?: number;
   readonly operation: 'create' | 'update' | 'delete';
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -60,6 +62,21 @@ export async function scanStoredRecords(
   }
 }
 
+/** Passes every record to `take`, newest first, while it returns true. */
+export async function scanRecordsBackward(
+  readAt: ReadAt,
+  take: (change: StoredChange, isCompacted: boolean) => boolean,
+): Promise<void> {
+  for (let before: Uint8Array | undefined = Uint8Array.of(0xff); before !== undefined; ) {
+    const { compacted, records } = await readIsolated(readAt, before, -1);
+    for (const { key, value } of records) {
+      const change = decodeChange(key, value);
+      if (!take(change, change.revision <= compacted)) return;
+    }
+    before = records.at(-1)?.key;
+  }
+}
+
 /** Returns the oldest revision whose state the database still has, or 0 if it was never compacted. */
 export async function compactedRevision(readAt: ReadAt): Promise<number> {
   return (await readIsolated(readAt, new Uint8Array(), -1)).compacted;
@@ -69,6 +86,7 @@ function decodeChange(key: Uint8Array, value: Uint8Array): StoredChange {
   const stored = new Message(value);
   return {
     revision: revisionIn(key),
+    createRevision: stored.number(2),
     operation: key.length === tombstoneBytes ? 'delete' : stored.number(4) === 1 ? 'create' : 'update',
     key: stored.bytes(1),
     value: stored.bytes(5),

@@ -21,6 +21,11 @@ export function utf8(bytes: Uint8Array): string | undefined {
   }
 }
 
+/** Returns a string that compares bytewise, for use as a map key. */
+export function latin1({ buffer, byteOffset, length }: Uint8Array): string {
+  return Buffer.from(buffer, byteOffset, length).toString('latin1');
+}
+
 // Without `ignoreBOM`, the decoder would strip a leading byte order mark from the key.
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 

@@ -89,6 +89,15 @@ export type ReplayTarget = z.infer<typeof replayTargetSchema>;
 /** Bytes as escaped by `keyText`. */
 const escaped = z.string().regex(/^\P{Cc}*$/u);
 
+/** See `Cascade` in the etcd package. The strings are unescaped keys in latin1. */
+const cascadeSchema = z.strictObject({
+  target: z.strictObject({ root: z.string(), kind: z.enum(['namespace', 'crd']), name: z.string() }),
+  isComplete: z.boolean(),
+  directories: z.array(z.string()).optional(),
+  presumedDependents: z.array(z.string()).optional(),
+});
+export type CascadeSummary = z.infer<typeof cascadeSchema>;
+
 const keyChangeSchema = z.strictObject({
   /** The first revision, and the last one of a mass delete that took several requests. */
   revision: count,
@@ -106,6 +115,8 @@ const keyChangeSchema = z.strictObject({
   value: escaped.optional(),
   /** Whether the key or the value was truncated. */
   truncated: z.boolean(),
+  /** Set if `key` is a Kubernetes Namespace or CRD, and `keys` counts its objects. `history.log` lists them separately. */
+  cascade: cascadeSchema.optional(),
 });
 export type KeyChange = z.infer<typeof keyChangeSchema>;
 
@@ -164,9 +175,19 @@ export const historyMethods = defineMethods({
   'history.changes': {
     roles: ['coordinator'],
     /** A `history` of null is the current one. */
-    params: logQuerySchema.extend({ history: historySchema.nullable() }),
+    params: logQuerySchema.extend({
+      history: historySchema.nullable(),
+      /** Lists only one cascade of the key in `prefix`: the latest, or the one that includes `revision`. */
+      deletion: z
+        .strictObject({ root: z.string().max(historyLimits.keyBytesMax), revision: count.nullable() })
+        .optional(),
+    }),
     /** `compacted` is the oldest revision that the member has, or null if the history is not the member's. */
-    result: keyLogSchema.extend({ compacted: count.nullable() }),
+    result: keyLogSchema.extend({
+      compacted: count.nullable(),
+      /** Whether routine Kubernetes changes were left out. */
+      omitsRoutine: z.boolean().optional(),
+    }),
   },
   /**
    * Replays the log onto a stored snapshot. The result is stored until the caller disconnects. `uploaded` names segments

@@ -9,6 +9,7 @@ import {
   EtcdError,
   type KeyClient,
   keyAfter,
+  latin1,
   pageBytesMax,
   type ReadAt,
   type StoredChange,
@@ -16,7 +17,6 @@ import {
   scanStoredRecords,
 } from '@etcd-agent/etcd';
 import { LeasedDeletes } from './plan/leased-deletes.js';
-import { latin1 } from './plan/row.js';
 
 /** Scanning this much takes about as long as one request. */
 const bytesPerRequest = 256 * 1024;

@@ -9,7 +9,9 @@ import {
   isCompaction,
   isInRange,
   type KeyRange,
+  kubernetes,
   type LogEntry,
+  latin1,
   logExtent,
   prefixRange,
   type ReadAt,
@@ -31,9 +33,13 @@ import { type Base, listSegments, readSegments, readTimeline } from '../archive/
 import { type ReplayOptions, replay } from '../replay/replay.js';
 import { LeaseCounter } from './lease-counter.js';
 import { Authors } from './plan/authors.js';
+import { describeCascade, withCascades } from './plan/cascade-rows.js';
 import { ChangeList, describeRow } from './plan/change-list.js';
+import { isApart } from './plan/delete-run.js';
 
-export interface ChangesJob extends Params<AgentMethods, 'history.log'> {
+export interface ChangesJob extends Params<AgentMethods, 'history.changes'> {
+  /** Lists Kubernetes changes like any others, for older coordinators. */
+  readonly isUnfiltered?: boolean;
   readonly history: string;
   /** Null if a restore has abandoned the history, so that only the archive has it. */
   readonly dataDir: string | null;
@@ -44,27 +50,89 @@ export interface ChangesJob extends Params<AgentMethods, 'history.log'> {
   readonly archive?: { readonly options: ReplayOptions; readonly bases: readonly Base[] };
 }
 
+interface Bounds {
+  readonly after: number;
+  readonly until: number;
+}
+
+interface Listing {
+  readonly list: ChangeList;
+  readonly ranges: readonly KeyRange[];
+  readonly filter: kubernetes.LogFilter | undefined;
+}
+
 /** A worker's result must stay below 1 MiB. */
 const resultBytesMax = 900 * 1024;
 
 export async function listChanges(job: ChangesJob): Promise<ResultOf<AgentMethods, 'history.changes'>> {
-  const { logDir, history, archive } = job;
+  const { deletion } = job;
   const [samples, segments] = await Promise.all([
-    readTimeline(job.timelineDir, history),
-    listSegments(logDir, history),
+    readTimeline(job.timelineDir, job.history),
+    listSegments(job.logDir, job.history),
   ]);
   const { after, until } = revisionBounds(job, samples);
   const prefix = Buffer.from(job.prefix, 'base64');
   const ranges = applicationKeyRanges([prefixRange(prefix)]);
   const list = new ChangeList(job.limit, samples);
-  const scan = (path: string, last: number, member?: EtcdConnection) =>
-    withFileReader(path, (readAt) => addChanges(list, readAt, ranges, { after, until: last }, member));
+  const filter = new kubernetes.LogFilter(
+    latin1(prefix),
+    (...pair) => isApart(samples, ...pair),
+    deletion?.root,
+  );
+  const floor = await scanFiles(job, segments, { after, until }, async (readAt, last, member) => {
+    if (!job.isUnfiltered) await filter.read(readAt);
+    if (deletion === undefined)
+      return addChanges(
+        { list, ranges, filter: job.isUnfiltered ? undefined : filter },
+        readAt,
+        { after, until: last },
+        member,
+      );
+    return filter.find(deletion.revision)?.isComplete
+      ? undefined
+      : Math.min(last, await compactedRevision(readAt));
+  });
 
-  const database = job.dataDir === null ? null : join(job.dataDir, 'member', 'snap', 'db');
+  const authors = new Authors(list.finish(), samples);
+  if (deletion === undefined) await readRequests(job, segments, authors);
+  const { rows, more } = list.summarize(authors);
+  const cascades = deletion ? [filter.find(deletion.revision) ?? []].flat() : filter.listedCascades();
+  const described = withCascades(
+    rows.map((row) => describeRow(row, prefix.length, job.values)),
+    cascades.map((cascade) => describeCascade(cascade, deletion !== undefined)),
+    more,
+  );
+  const timeOf = (revision: number) => {
+    const before = samplesAround(samples, revision)?.[0];
+    return before === undefined ? null : new Date(before.atMs).toISOString();
+  };
+  const changes: KeyChange[] = [];
+  let bytes = 0;
+  for (const row of described.slice(0, job.limit)) {
+    const change = { ...row, at: timeOf(row.revision) };
+    bytes += Buffer.byteLength(JSON.stringify(change));
+    if (bytes <= resultBytesMax) changes.unshift(change);
+  }
+  return {
+    changes,
+    more: more || changes.length < described.length,
+    historyAfter: floor === undefined || floor <= after ? null : { revision: floor, at: timeOf(floor) },
+    compacted: job.dataDir === null ? null : await withFileReader(databaseIn(job.dataDir), compactedRevision),
+    omitsRoutine: filter.hasFoundRoutine,
+  };
+}
+
+/** Scans ever older files, for as long as `scan` returns the revision up to which changes are still needed. */
+async function scanFiles(
+  { dataDir, member, logDir, history, archive }: ChangesJob,
+  segments: readonly SegmentName[],
+  { after, until }: Bounds,
+  scan: (readAt: ReadAt, until: number, member?: EtcdConnection) => Promise<number | undefined>,
+): Promise<number | undefined> {
   let floor =
-    database === null
+    dataDir === null
       ? Math.min(until, archiveEnd(archive!.bases, segments))
-      : await scan(database, until, job.member);
+      : await withFileReader(databaseIn(dataDir), (readAt) => scan(readAt, until, member));
   for (const base of archive?.bases.toReversed() ?? []) {
     if (floor === undefined || floor <= after) break;
     const chain = unbrokenAfter(segments, base.index);
@@ -74,29 +142,13 @@ export async function listChanges(job: ChangesJob): Promise<ResultOf<AgentMethod
       const log = withoutCompactions(readSegments(logDir, history, chain));
       ({ path } = await replay(archive!.options, base, log, { revision: floor, index: 0 }));
     }
-    floor = await scan(path, floor);
+    floor = await withFileReader(path, (readAt) => scan(readAt, floor!));
   }
+  return floor;
+}
 
-  const authors = new Authors(list.finish(), samples);
-  await readRequests(job, segments, authors);
-  const { rows, more } = list.summarize(authors);
-  const timeOf = (revision: number) => {
-    const before = samplesAround(samples, revision)?.[0];
-    return before === undefined ? null : new Date(before.atMs).toISOString();
-  };
-  const changes: KeyChange[] = [];
-  let bytes = 0;
-  for (const row of rows) {
-    const change = { ...describeRow(row, prefix.length, job.values), at: timeOf(row.revision) };
-    bytes += Buffer.byteLength(JSON.stringify(change));
-    if (bytes <= resultBytesMax) changes.unshift(change);
-  }
-  return {
-    changes,
-    more: more || changes.length < rows.length,
-    historyAfter: floor === undefined || floor <= after ? null : { revision: floor, at: timeOf(floor) },
-    compacted: database === null ? null : await withFileReader(database, compactedRevision),
-  };
+function databaseIn(dataDir: string): string {
+  return join(dataDir, 'member', 'snap', 'db');
 }
 
 function archiveEnd(bases: readonly Base[], segments: readonly SegmentName[]): number {
@@ -104,10 +156,7 @@ function archiveEnd(bases: readonly Base[], segments: readonly SegmentName[]): n
 }
 
 /** Rounds both times outward, so that no change between them is missed. Revision 1 is the empty database. */
-function revisionBounds(
-  { since, until }: ChangesJob,
-  samples: readonly RevisionSample[],
-): { after: number; until: number } {
+function revisionBounds({ since, until }: ChangesJob, samples: readonly RevisionSample[]): Bounds {
   const from =
     since &&
     ('revision' in since ? since.revision - 1 : samples.findLast(({ atMs }) => atMs <= since.atMs)?.revision);
@@ -119,17 +168,21 @@ function revisionBounds(
 
 /** Returns the revision after which the file's history is complete, or undefined if no older change is needed. */
 async function addChanges(
-  list: ChangeList,
+  { list, ranges, filter }: Listing,
   readAt: ReadAt,
-  ranges: readonly KeyRange[],
-  { after, until }: { readonly after: number; readonly until: number },
+  { after, until }: Bounds,
   member: EtcdConnection | undefined,
 ): Promise<number | undefined> {
-  const isSelected = ({ key }: StoredChange) => ranges.some((range) => isInRange(key, range));
+  const isSelected = (change: StoredChange) =>
+    ranges.some((range) => isInRange(change.key, range)) && !filter?.isRoutine(change);
   const leases = new LeaseCounter(readAt, isSelected, member, await allocatedBytes(readAt));
   return scanStoredChanges(readAt, until, async (change) => {
     if (change.revision <= after) return false;
     if (!isSelected(change)) return true;
+    if (filter?.absorbs(change)) {
+      list.addBoundary();
+      return true;
+    }
     return list.add(change, change.operation === 'delete' ? await leases.at(change.revision) : 0);
   }).finally(() => leases.close());
 }

@@ -1,7 +1,14 @@
 /** Reduces a replayed database to the keys that `data restore` needs, so that only those cross the link. */
 import { writeSync } from 'node:fs';
 import { open, rename } from 'node:fs/promises';
-import { compactedRevision, extractKeys, type ReadAt, scanStoredChanges } from '@etcd-agent/etcd';
+import {
+  compactedRevision,
+  extractKeys,
+  kubernetes,
+  latin1,
+  type ReadAt,
+  scanStoredChanges,
+} from '@etcd-agent/etcd';
 import { withFileReader } from '@etcd-agent/platform';
 import type { AgentMethods, Params } from '@etcd-agent/protocol';
 
@@ -21,24 +28,20 @@ export async function reduceToKeys(path: string, selection: KeySelection): Promi
   await withFileReader(path, async (readAt) => {
     const deleted = await deletedKeys(readAt, selection.deletedAfter);
     const isSelected = (key: Uint8Array): boolean =>
-      prefix.every((byte, at) => key[at] === byte) && (deleted?.has(textOf(key)) ?? true);
+      prefix.every((byte, at) => key[at] === byte) && (deleted?.has(latin1(key)) ?? true);
     await extractKeys(readAt, isSelected, writeAt);
   }).finally(() => copy.close());
   await rename(`${path}.part`, path);
 }
 
-/** Returns undefined if the set is unknown or too large. */
+/** Includes terminating Kubernetes objects. Returns undefined if the set is unknown or too large. */
 async function deletedKeys(readAt: ReadAt, after: number | undefined): Promise<Set<string> | undefined> {
   if (after === undefined || (await compactedRevision(readAt)) > after) return undefined;
   const keys = new Set<string>();
-  await scanStoredChanges(readAt, Number.MAX_SAFE_INTEGER, async ({ revision, operation, key }) => {
+  await scanStoredChanges(readAt, Number.MAX_SAFE_INTEGER, async ({ revision, operation, key, value }) => {
     if (revision <= after) return false;
-    if (operation === 'delete') keys.add(textOf(key));
+    if (operation === 'delete' || kubernetes.markedMsOf(value) !== undefined) keys.add(latin1(key));
     return keys.size <= deletedKeysMax;
   });
   return keys.size <= deletedKeysMax ? keys : undefined;
-}
-
-function textOf(key: Uint8Array): string {
-  return Buffer.from(key).toString('latin1');
 }

@@ -1,4 +1,6 @@
 /** `coordinator data delete PREFIX...`. */
+
+import { kubernetes } from '@etcd-agent/etcd';
 import { coordinator, withoutDryRun } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusals } from '../../../base/advice/refusals.js';
@@ -12,13 +14,12 @@ import {
   type UndoSnapshot,
   undoNotes,
 } from '../../../operations/upkeep/keys/delete-prefixes.js';
-import { presets } from '../../../operations/upkeep/keys/plan/deletion-ranges.js';
 import type { Options } from '../../definitions/index.js';
 import { table } from '../../output/table.js';
 
 export async function dataDelete(context: CommandContext, flags: Options<'data delete'>): Promise<View> {
   const change = deleteChange(context, {
-    prefixes: [...flags.prefixes, ...(flags.preset === undefined ? [] : presets[flags.preset])],
+    prefixes: [...flags.prefixes, ...(flags.preset === undefined ? [] : kubernetes.presets[flags.preset])],
     snapshot: { file: flags.snapshot, directory: process.cwd(), from: undefined },
   });
   const outcome = await runChange(context, change, {

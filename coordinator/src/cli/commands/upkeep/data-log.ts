@@ -16,6 +16,7 @@ import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { type LogRequest, type NodeLog, readLog } from '../../../operations/upkeep/history/read-log.js';
 import type { ListedChange } from '../../../operations/upkeep/history/search-history.js';
 import { revisionsText } from '../../../operations/upkeep/keys/restore-request.js';
+import { escapedKey, objectsCommand } from '../../../operations/upkeep/objects/find-deletion.js';
 import type { Options } from '../../definitions/index.js';
 import { table } from '../../output/table.js';
 
@@ -43,6 +44,7 @@ export async function dataLog(context: CommandContext, request: Options<'data lo
         revision: String(change.revision),
         lastRevision: String(change.lastRevision),
         leased: change.leased ?? null,
+        cascade: change.cascade?.target,
         undo: undoCommand(change),
       })),
       more,
@@ -52,6 +54,9 @@ export async function dataLog(context: CommandContext, request: Options<'data lo
     notes: [
       ...warnings.map((warning) => `warning: ${warning}`),
       ...olderNotes(log, cluster.topology.snapshots?.continuous === true),
+      ...(log.omitsRoutine
+        ? ['Kubernetes events and Lease renewals are listed only under their own prefix']
+        : []),
       ...unsearchedNotes(log),
       ...missingUndoNotes(changes),
       ...undoNotes(changes),
@@ -88,7 +93,8 @@ function changeTable(changes: readonly ListedChange[], hasValues: boolean): stri
   return table(head, rows);
 }
 
-function keysText({ operation, key, keys, leased = 0 }: ListedChange): string {
+function keysText({ operation, key, keys, leased = 0, cascade }: ListedChange): string {
+  if (cascade !== undefined) return `${key} (${keys} object${keys === 1 ? '' : 's'})`;
   const showsLeases = operation === 'delete' && leased > 0;
   if (keys === 1) return showsLeases ? `${key} (leased)` : key;
   return `${key}* (${keys} keys${showsLeases ? `, ${leased} leased` : ''})`;
@@ -97,6 +103,10 @@ function keysText({ operation, key, keys, leased = 0 }: ListedChange): string {
 export function undoCommand({ undo, ...change }: Omit<ListedChange, 'at' | 'abandoned'>): string | null {
   if (undo.kind === 'none') return null;
   const from = undo.from === undefined ? '' : `--from ${shellWord(undo.from)} `;
+  if (change.cascade !== undefined) {
+    const point = from === '' ? `--deleted ${change.revision}` : `${from}--until ${change.revision - 1}`;
+    return `${objectsCommand(change.cascade.target)} ${point}`;
+  }
   return `${restoreCommand(change.key)} ${from}--deleted ${revisionsText(change)}`;
 }
 
@@ -109,13 +119,18 @@ function undoNotes(changes: readonly ListedChange[]): string[] {
     .slice(-undoCommandsMax)
     .map(
       (change) =>
-        `to undo the delete of ${change.keys} key${change.keys === 1 ? '' : 's'} at revision ${change.revision}: ${undoCommand(change)}`,
+        `to undo the delete of ${subjectText(change)} at revision ${change.revision}: ${undoCommand(change)}`,
     );
   if (deletes.length === notes.length) return notes;
   return [
     `each command undoes one row; -o json has the commands for all ${deletes.length} deletes`,
     ...notes,
   ];
+}
+
+function subjectText({ keys, cascade }: ListedChange): string {
+  if (cascade !== undefined) return `${cascade.target.kind} ${escapedKey(cascade.target.name)}`;
+  return `${keys} key${keys === 1 ? '' : 's'}`;
 }
 
 function missingUndoNotes(changes: readonly ListedChange[]): string[] {

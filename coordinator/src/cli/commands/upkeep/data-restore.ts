@@ -8,12 +8,9 @@ import { applyCommand } from '../../../base/advice/route.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { View } from '../../../base/view.js';
-import { openCluster } from '../../../cluster/record/open-cluster.js';
-import { untilText, withPointInTime } from '../../../operations/backup/history/point-in-time.js';
-import { withSnapshotArgument } from '../../../operations/backup/snapshots/sources/resolve-snapshot.js';
+import { untilText } from '../../../operations/backup/history/point-in-time.js';
 import { declined, runChange } from '../../../operations/runner/run-change.js';
-import { withDeletionSource } from '../../../operations/upkeep/history/deletion-source.js';
-import { findLiveRevision } from '../../../operations/upkeep/history/live-revision.js';
+import { withKeySource } from '../../../operations/upkeep/history/key-source.js';
 import { parseEscapedKey } from '../../../operations/upkeep/keys/key-text.js';
 import { type KeyState, keyStates } from '../../../operations/upkeep/keys/plan/restore-plan.js';
 import {
@@ -30,9 +27,12 @@ import {
 } from '../../../operations/upkeep/keys/restore-request.js';
 import type { Options } from '../../definitions/index.js';
 import { table } from '../../output/table.js';
+import { dataRestoreObjects } from './data-restore-objects.js';
 
 export async function dataRestore(context: CommandContext, flags: Options<'data restore'>): Promise<View> {
-  const { prefix = '', from, revision, until, deleted, recoveryFile, credentialsFile, overwrite } = flags;
+  const { prefix = '', from, revision, until, deleted, overwrite } = flags;
+  limitHeapGrowth();
+  if ((flags.namespace ?? flags.crd) !== undefined) return dataRestoreObjects(context, flags);
   // An empty or missing prefix is usually an unset shell variable, so it must not select every key.
   if ((prefix === '') !== flags.all)
     throw new Failure({
@@ -40,7 +40,6 @@ export async function dataRestore(context: CommandContext, flags: Options<'data 
       what: 'specify either a non-empty prefix or --all',
       ...refusals.restoreUsage(),
     });
-  limitHeapGrowth();
   if (deleted !== undefined && (until ?? revision) !== undefined)
     throw new Failure({
       exit: 'usage',
@@ -53,42 +52,10 @@ export async function dataRestore(context: CommandContext, flags: Options<'data 
       what: 'specify --until, --from or both, or else --revision or --deleted',
       ...refusals.restoreUsage(flags.all ? { keys: '--all' } : {}),
     });
-  if (revision !== undefined) return restoreKeys(context, { prefix, source: { revision }, overwrite }, flags);
   // Reject an invalid prefix before the download.
   restoreRanges(prefix);
-  const cluster = await openCluster(context.stateDir);
-  const access = { recoveryFile, credentialsFile };
-  if (deleted !== undefined)
-    return withDeletionSource(
-      context,
-      cluster,
-      { deleted, prefix: parseEscapedKey(prefix), from, ...access },
-      (source) => restoreKeys(context, { prefix, source, overwrite, deleted }, flags),
-    );
-  if (until !== undefined) {
-    const live = from === undefined ? await findLiveRevision(context, cluster, until) : undefined;
-    if (live !== undefined)
-      return restoreKeys(
-        context,
-        { prefix, source: { revision: live.revision }, overwrite, until: live },
-        flags,
-      );
-    return withPointInTime(
-      context,
-      cluster,
-      { until, argument: from, option: '--from', prefix: parseEscapedKey(prefix), ...access },
-      ({ name, path, ...resolved }) =>
-        restoreKeys(
-          context,
-          { prefix, source: { file: name, path, ...access }, overwrite, ...resolved },
-          flags,
-        ),
-    );
-  }
-  return withSnapshotArgument(context, cluster, { argument: from!, ...access }, ({ name, withFile }) =>
-    withFile((path) =>
-      restoreKeys(context, { prefix, source: { file: name, path, ...access }, overwrite }, flags),
-    ),
+  return withKeySource(context, flags, parseEscapedKey(prefix), (source) =>
+    restoreKeys(context, { prefix, ...source, overwrite }, flags),
   );
 }
 

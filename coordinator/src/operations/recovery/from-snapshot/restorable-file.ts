@@ -1,6 +1,7 @@
 /** Reads a snapshot file in one pass to verify its integrity, identify its cluster and detect Kubernetes data. */
 
 import type { EditedSnapshot, Overlay } from '@etcd-agent/etcd';
+import { kubernetes } from '@etcd-agent/etcd';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import { checkSnapshotFile, type SnapshotFile } from '../../backup/snapshots/snapshot-file.js';
 import { type LockReport, pausedPrefixes } from '../locks/plan/lock-report.js';
@@ -26,7 +27,7 @@ export function editRecord({ overlay }: RestorableFile, locks: LockReport): Clus
 }
 
 /** Kubernetes and OpenShift key prefixes, which appear verbatim in the database pages. */
-const kubernetesKeys = ['/registry/', '/kubernetes.io/', '/openshift.io/'];
+const kubernetesKeys = kubernetes.defaultPrefixes;
 const longest = Math.max(...kubernetesKeys.map(({ length }) => length));
 
 /** Validates a snapshot file for a restore. Throws Failure if the file is unreadable, corrupt or truncated. */

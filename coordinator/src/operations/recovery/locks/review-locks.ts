@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import {
   type EditedSnapshot,
   editSnapshot,
+  latin1,
   leasedKey,
   prefixRange,
   type StoredKey,
@@ -109,8 +110,4 @@ async function readRestored(
 
 function digestOf({ value }: StoredKey): string {
   return createHash('sha256').update(value).digest('base64');
-}
-
-function latin1(value: Uint8Array): string {
-  return Buffer.from(value).toString('latin1');
 }

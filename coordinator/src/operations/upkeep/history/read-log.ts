@@ -56,7 +56,7 @@ export async function readLog(
     }
     let log = await search(current, request.limit);
     for (const previous of abandonedHistories(ranges, current, request)) {
-      if (log.more) break;
+      if (log.more || request.deletion !== undefined) break;
       const remaining = request.limit - log.changes.length;
       const isOld = request.since === undefined && Date.parse(previous.until.at) < startMs;
       if (remaining === 0 || isOld || log.hasOlderArchive || log.endsAtGap)

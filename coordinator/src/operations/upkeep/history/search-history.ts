@@ -16,6 +16,8 @@ export interface LogQuery extends Period {
   readonly prefix: string;
   readonly limit: number;
   readonly values: boolean;
+  /** See `history.changes`. */
+  readonly deletion?: { readonly root: string; readonly revision: number | null };
 }
 
 interface Search extends LogQuery {
@@ -34,6 +36,7 @@ export interface ListedChange extends KeyChange {
 
 export interface HistoryLog extends Omit<KeyLog, 'changes'> {
   readonly changes: readonly ListedChange[];
+  readonly omitsRoutine?: boolean | undefined;
   readonly node: string;
   readonly warnings: readonly string[];
   /** Whether `--since` can extend the search beyond `historyAfter`. */
@@ -158,7 +161,7 @@ async function read(
 
 async function queryAgent(
   link: NodeLink,
-  { prefix, until, limit, values, abandoned }: Search,
+  { prefix, until, limit, values, abandoned, deletion }: Search,
   since: Bound,
 ): Promise<KeyLog & { readonly compacted: number | null }> {
   const params = {
@@ -169,10 +172,14 @@ async function queryAgent(
     values,
   };
   const log = await ignoreUnknownMethod(
-    link.call('history.changes', { ...params, history: abandoned ?? null }, historyLimits.replayMsMax),
+    link.call(
+      'history.changes',
+      { ...params, deletion, history: abandoned ?? null },
+      historyLimits.replayMsMax,
+    ),
   );
   if (log !== undefined) return log;
-  if (abandoned !== undefined)
+  if (abandoned !== undefined || deletion !== undefined)
     throw new Failure({
       exit: 'refused',
       what: `the search requires a newer etcd-agent on ${link.nodeAddress.name}`,

@@ -24,6 +24,20 @@ export function restoreFailure(
   { prefix, source, deleted }: KeyRestoreRequest,
   retention?: number | 'auto',
 ): unknown {
+  if (!(error instanceof EtcdError && error.kind === 'compacted' && 'revision' in source))
+    return keyAccessFailure(error, what);
+  // The source revision is never newer than the compared one, so it is always the first to be compacted.
+  const advice = deleted
+    ? refusals.comparisonOutdated()
+    : revisionCompactedAdvice({ prefix, revision: source.revision, retention });
+  return new Failure(
+    { exit: 'failed', what: `${what}: revision ${source.revision} has been compacted`, ...advice },
+    { cause: error },
+  );
+}
+
+/** Like `restoreFailure`, for any source. */
+export function keyAccessFailure(error: unknown, what: string): unknown {
   const failure = (why: string, advice: Remedy) =>
     new Failure({ exit: 'failed', what: `${what}: ${why}`, ...advice }, { cause: error });
   if (error instanceof Failure)
@@ -39,15 +53,7 @@ export function restoreFailure(
       ].join('\n'),
     });
   if (error.kind !== 'compacted') return etcdFailure(error, what, refusals.onlyWhenHealthy());
-  // The source revision is never newer than the compared one, so it is always the first to be compacted.
-  return 'revision' in source
-    ? failure(
-        `revision ${source.revision} has been compacted`,
-        deleted
-          ? refusals.comparisonOutdated()
-          : revisionCompactedAdvice({ prefix, revision: source.revision, retention }),
-      )
-    : failure('the revision of the comparison has been compacted', refusals.comparisonOutdated());
+  return failure('the revision of the comparison has been compacted', refusals.comparisonOutdated());
 }
 
 export function refuseFutureRevision({ prefix, source, deleted }: KeyRestoreRequest, current: string): void {

@@ -7,7 +7,7 @@ import type { Clock } from '@etcd-agent/platform';
 import type { FailoverKeyClient } from './failover-key-client.js';
 import { keyText } from './key-text.js';
 import { keysMax, type Pace, writePaceAfter } from './plan/pace.js';
-import { type KeyPair, putFor, type RequestLimits, requestBytesOf } from './plan/restore-plan.js';
+import { type KeyPair, putFor, type RequestLimits, requestBytes } from './plan/restore-plan.js';
 
 /** Larger transactions would delay other clients, even if etcd accepts them. */
 const batchBytesMax = 1024 * 1024;
@@ -48,34 +48,42 @@ export class KeyWriter {
 
   constructor(private readonly options: KeyWriterOptions) {}
 
-  async restore(
+  restore(
     pairs: AsyncIterable<KeyPair>,
     overwrite: boolean,
+    signal: AbortSignal,
+  ): Promise<'complete' | 'interrupted'> {
+    async function* puts(): AsyncGenerator<GuardedPut | undefined> {
+      for await (const pair of pairs) yield putFor(pair, overwrite);
+    }
+    return this.writeAll(puts(), signal);
+  }
+
+  async writeAll(
+    puts: AsyncIterable<GuardedPut | undefined> | Iterable<GuardedPut>,
     signal: AbortSignal,
   ): Promise<'complete' | 'interrupted'> {
     const { limits } = this.options;
     const bytesMax = Math.min(limits.bytes, batchBytesMax);
     let batch: GuardedPut[] = [];
     let bytes = 0;
-    for await (const pair of pairs) {
+    for await (const put of puts) {
       if (signal.aborted) return 'interrupted';
-      const put = putFor(pair, overwrite);
       if (put === undefined) continue;
-      if (
-        batch.length >= Math.min(this.pace.keys, limits.operations) ||
-        bytes + requestBytesOf(put) > bytesMax
-      ) {
+      const putBytes = requestBytes(put.key.length, put.value.length);
+      if (batch.length >= Math.min(this.pace.keys, limits.operations) || bytes + putBytes > bytesMax) {
         await this.write(batch);
         [batch, bytes] = [[], 0];
       }
       batch.push(put);
-      bytes += requestBytesOf(put);
+      bytes += putBytes;
     }
     await this.write(batch);
     return 'complete';
   }
 
-  private async write(puts: readonly GuardedPut[]): Promise<void> {
+  /** Uses one transaction, unless etcd rejects its size. */
+  async write(puts: readonly GuardedPut[]): Promise<void> {
     if (puts.length === 0) return;
     const { reach, clock, beforeBatch } = this.options;
     beforeBatch(this.tally);

@@ -3,7 +3,7 @@
  * the confirmation it repeats the comparison at that same revision, and writes the keys as they stream past.
  */
 
-import { type KeyRange, keyAfter, pageBytesMax } from '@etcd-agent/etcd';
+import { type KeyRange, keyAfter, kubernetes, latin1, pageBytesMax } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { refusals } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
@@ -13,6 +13,7 @@ import { isFromCluster } from '../../backup/snapshots/snapshot-file.js';
 import type { Change, Outline, Scope, Steps } from '../../runner/change.js';
 import type { FailoverKeyClient } from './failover-key-client.js';
 import { openKeyClient } from './failover-key-client.js';
+import { isMarked, withIntactValues } from './intact-values.js';
 import {
   type Difference,
   keysAtRevision,
@@ -24,7 +25,7 @@ import {
 import { parseEscapedKey } from './key-text.js';
 import { onceASecond } from './once-a-second.js';
 import { deletionRanges, invalidPrefixReason } from './plan/deletion-ranges.js';
-import { type KeyPair, overlapsKubernetes, requestLimits } from './plan/restore-plan.js';
+import { type KeyPair, requestLimits } from './plan/restore-plan.js';
 import { noKeysFailure, refuseFutureRevision, restoreFailure } from './restore-failures.js';
 import { KeyWriter, type RestoreTally } from './restore-keys.js';
 import { fullRestoreCommand, type KeyRestoreRequest, sourceText, underText } from './restore-request.js';
@@ -203,9 +204,9 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
       ...(backend === undefined || isFromCluster(backend, cluster.nodeAddresses)
         ? []
         : ['the snapshot is from another cluster, or predates an address change']),
-      ...(overlapsKubernetes(parseEscapedKey(prefix))
+      ...(kubernetes.overlaps(latin1(parseEscapedKey(prefix)))
         ? [
-            'if Kubernetes uses these keys, stop the API servers first; controllers may delete restored objects whose owners are missing',
+            'if Kubernetes uses these keys, its controllers may delete restored objects whose owners are missing; stop the API servers first, or use --namespace or --crd',
           ]
         : []),
     ];
@@ -223,14 +224,15 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
         deleted && this.snapshot ? await spanOf(this.snapshot.keys(whole, sourceRevision)) : whole;
       if (range === undefined) continue;
       const source =
-        this.snapshot?.keys(range, deleted && sourceRevision) ?? keysAtRevision(reach, range, sourceRevision);
+        this.snapshot?.keys(range, deleted && sourceRevision, deleted && isMarked) ??
+        keysAtRevision(reach, range, sourceRevision);
       const live = keysAtRevision(reach, range, revision);
       if (deleted === undefined) yield* pairKeys(source, live);
       else {
         const after =
           (this.snapshotAfter ?? this.snapshot)?.keys(range) ??
           keysAtRevision(reach, range, deleted.lastRevision);
-        yield* pairDeletedKeys(source, after, live);
+        yield* withIntactValues(pairDeletedKeys(source, after, live), reach, this.request.prefix);
       }
     }
   }

@@ -23,11 +23,14 @@ export interface RevisionRange {
   readonly lastRevision: string;
 }
 
-export interface KeyRestoreRequest {
+export interface KeyRestoreRequest extends KeySource {
   /** Escaped as in the output of `data list`. Empty for `--all`. */
   readonly prefix: string;
-  readonly source: SourceName;
   readonly overwrite: boolean;
+}
+
+export interface KeySource {
+  readonly source: SourceName;
   /** If set, a snapshot is the base from which the log was replayed. */
   readonly until?: ResolvedUntil;
   /** Selects only the keys that existed before these revisions, and not after them. */
@@ -45,7 +48,7 @@ export function revisionsText<T extends string | number>({
   return revision === lastRevision ? String(revision) : `${revision}-${lastRevision}`;
 }
 
-function sourceOptions({ source, until, deleted }: KeyRestoreRequest): string {
+export function sourceOptions({ source, until, deleted }: KeySource): string {
   const point = deleted ? `--deleted ${revisionsText(deleted)}` : until && `--until ${until.revision}`;
   if ('revision' in source) return point ?? `--revision ${source.revision}`;
   return point === undefined ? snapshotOptions(source) : `${snapshotOptions(source)} ${point}`;
@@ -63,7 +66,7 @@ export function underText(prefix: string): string {
   return prefix === '' ? '' : ` under ${prefix}`;
 }
 
-export function sourceText({ source, until, deleted }: KeyRestoreRequest): string {
+export function sourceText({ source, until, deleted }: KeySource): string {
   if (deleted !== undefined) return `revision ${Number(deleted.revision) - 1}`;
   if (until !== undefined) return `revision ${until.revision}`;
   return 'file' in source ? source.file : `revision ${source.revision}`;

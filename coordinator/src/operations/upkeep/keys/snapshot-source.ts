@@ -30,9 +30,13 @@ export class SnapshotSource {
   }
 
   /** @param revision an earlier one than the snapshot's, which it has not compacted */
-  async *keys(range: KeyRange, revision?: string): AsyncGenerator<StoredKey> {
+  async *keys(
+    range: KeyRange,
+    revision?: string,
+    skipsUpdate?: (value: Uint8Array) => boolean,
+  ): AsyncGenerator<StoredKey> {
     try {
-      yield* snapshotKeys((offset, length) => this.read(offset, length), { ...range, revision });
+      yield* snapshotKeys((offset, length) => this.read(offset, length), { ...range, revision, skipsUpdate });
     } catch (error) {
       this.requireUnchanged();
       throw error instanceof BoltError ? unusable(this.file, error.message) : error;

@@ -5,6 +5,7 @@
 import {
   type IndexRange,
   keyText,
+  latin1,
   prefixRange,
   type RaftRequest,
   type RequestedWrite,
@@ -12,7 +13,7 @@ import {
   samplesAround,
 } from '@etcd-agent/etcd';
 import { loadLimits } from '@etcd-agent/protocol';
-import { latin1, type Row } from './row.js';
+import type { Row } from './row.js';
 
 export interface AttributedRow extends Row {
   readonly user: string | null;

@@ -47,6 +47,12 @@ export class ChangeList {
     return true;
   }
 
+  /** Takes the place of `add` for a change that is listed elsewhere, so that no row's undo includes it. */
+  addBoundary(): void {
+    this.finishTransaction();
+    if (this.openRuns.has('permanent')) this.closeRun('permanent');
+  }
+
   /** Returns the rows whose authors `summarize` needs. */
   finish(): Row[] {
     this.finishTransaction();

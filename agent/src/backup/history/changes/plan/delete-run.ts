@@ -32,7 +32,8 @@ export class DeleteRun {
   constructor(private readonly samples: readonly RevisionSample[]) {}
 
   canExtendTo({ revision, puts, deletedKeys }: Transaction, isMember: boolean): boolean {
-    if (this.isApart(revision) || puts.some((put) => this.conflictsWith(put))) return false;
+    if (isApart(this.samples, revision, this.rows.at(-1)!.revision)) return false;
+    if (puts.some((put) => this.conflictsWith(put))) return false;
     if (!isMember || this.created.size === 0) return true;
     return deletedKeys.length < trackedKeysMax && !deletedKeys.some((key) => mayContain(this.created, key));
   }
@@ -48,15 +49,14 @@ export class DeleteRun {
     // An update may have attached the lease with which the key expired, and an undo must not restore that key.
     return mayContain(this.deleted, key) || (operation === 'update' && mayContain(this.deletedByOthers, key));
   }
+}
 
-  private isApart(revision: number): boolean {
-    const newer = this.rows.at(-1)!.revision;
-    const fromMs = samplesAround(this.samples, revision)?.[0].atMs;
-    const untilMs = samplesAround(this.samples, newer)?.[0].atMs;
-    return fromMs === undefined || untilMs === undefined
-      ? newer - revision > revisionsApartMax
-      : untilMs - fromMs > earlyMsMax;
-  }
+export function isApart(samples: readonly RevisionSample[], older: number, newer: number): boolean {
+  const fromMs = samplesAround(samples, older)?.[0].atMs;
+  const untilMs = samplesAround(samples, newer)?.[0].atMs;
+  return fromMs === undefined || untilMs === undefined
+    ? newer - older > revisionsApartMax
+    : untilMs - fromMs > earlyMsMax;
 }
 
 function track(keys: Set<string>, key: string): void {

@@ -1,6 +1,5 @@
 /** Counts the deleted keys that had a lease. A delete does not record that; only the key's previous write does. */
-import type { StoredChange } from '@etcd-agent/etcd';
-import { latin1 } from './row.js';
+import { latin1, type StoredChange } from '@etcd-agent/etcd';
 
 export class LeasedDeletes {
   private readonly leasedKeys = new Set<string>();

@@ -1,5 +1,5 @@
 /** One line of `data log`: a put, or the deletes of one or more revisions. */
-import type { StoredChange } from '@etcd-agent/etcd';
+import { latin1, type StoredChange } from '@etcd-agent/etcd';
 import { historyLimits } from '@etcd-agent/protocol';
 
 /** Keys are latin1 strings here, which compare bytewise. `revision` and `key` are those of the oldest change. */
@@ -51,8 +51,4 @@ export function joined<T extends Row>(newer: T, older: Row): T {
 export function shownKey({ prefix, keys }: Row, searchedBytes: number): string {
   const directoryBytes = prefix.lastIndexOf('/') + 1;
   return keys > 1 && directoryBytes > 1 ? prefix.slice(0, Math.max(searchedBytes, directoryBytes)) : prefix;
-}
-
-export function latin1({ buffer, byteOffset, length }: Uint8Array): string {
-  return Buffer.from(buffer, byteOffset, length).toString('latin1');
 }

@@ -1,5 +1,5 @@
 /** Compares leased keys before and after a restore. Applications use them as locks, and a restore revives their leases. */
-import { keyText, ownKeyPrefix } from '@etcd-agent/etcd';
+import { keyText, kubernetes, ownKeyPrefix } from '@etcd-agent/etcd';
 
 /** Maps keys, as latin1 strings, to digests of their values. Values are never shown, because they may be secret. */
 export type Digests = ReadonlyMap<string, string>;
@@ -31,7 +31,7 @@ export function uncomparedKeys(reason: string, known: Digests): LeasedKeys {
 
 /** Kubernetes events have leases only to expire, and would bury every lock. Our own locks are not reported. */
 export function canBeLock(key: string): boolean {
-  return !key.startsWith(ownKeyPrefix) && !/^\/(registry|kubernetes\.io)\/events\//.test(key);
+  return !key.startsWith(ownKeyPrefix) && !kubernetes.isEvent(key);
 }
 
 function printable(keys: string[]): string[] {

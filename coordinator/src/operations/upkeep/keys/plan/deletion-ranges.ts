@@ -7,12 +7,6 @@ import {
   prefixRange,
 } from '@etcd-agent/etcd';
 
-/** The key prefixes to delete in order to reset an OpenShift or Kubernetes cluster. */
-export const presets = {
-  openshift: ['/openshift.io', '/kubernetes.io'],
-  kubernetes: ['/registry/'],
-} as const;
-
 /** Returns the reason these prefixes cannot be deleted, or undefined if they are valid. */
 export function invalidPrefixReason(prefixes: readonly Uint8Array[]): string | undefined {
   if (prefixes.length === 0) return 'no prefix was specified';

@@ -1,6 +1,5 @@
 /** Decides which keys `data restore` writes, and how many fit in a transaction. */
-import { compareKeys, type GuardedPut, type StoredKey } from '@etcd-agent/etcd';
-import { presets } from './deletion-ranges.js';
+import type { GuardedPut, StoredKey } from '@etcd-agent/etcd';
 
 export const keyStates = ['missing', 'changed', 'identical', 'leased', 'onlyInCluster'] as const;
 export type KeyState = (typeof keyStates)[number];
@@ -51,15 +50,6 @@ export function requestLimits(etcd: {
 }
 
 /** A key appears in the comparison, the write and the read that identifies conflicts. The rest is protobuf framing. */
-export function requestBytesOf({ key, value }: GuardedPut): number {
-  return 3 * key.length + value.length + 64;
-}
-
-export function overlapsKubernetes(prefix: Uint8Array): boolean {
-  return Object.values(presets)
-    .flat()
-    .map((preset) => Buffer.from(preset))
-    .some(
-      (preset) => compareKeys(preset.subarray(0, prefix.length), prefix.subarray(0, preset.length)) === 0,
-    );
+export function requestBytes(keyBytes: number, valueBytes: number): number {
+  return 3 * keyBytes + valueBytes + 64;
 }

@@ -1,0 +1,128 @@
+/** Shows the plan and the result of restoring a Namespace or CRD. Values are never printed. */
+import { kubernetes } from '@etcd-agent/etcd';
+import { sameCommand, withoutDryRun } from '../../../base/advice/coordinator.js';
+import { nextStep } from '../../../base/advice/next-step.js';
+import { applyCommand } from '../../../base/advice/route.js';
+import { localTimeText } from '../../../base/moments.js';
+import type { View } from '../../../base/view.js';
+import { untilText } from '../../../operations/backup/history/point-in-time.js';
+import type { Outcome } from '../../../operations/runner/change.js';
+import type { KeysRestored } from '../../../operations/upkeep/keys/restore-prefix.js';
+import { sourceText } from '../../../operations/upkeep/keys/restore-request.js';
+import type { Selection } from '../../../operations/upkeep/objects/read-objects.js';
+import { table } from '../../output/table.js';
+
+type Plan = kubernetes.RestorePlan;
+type Objects = readonly kubernetes.PlannedObject[];
+
+const sampleNamesMax = 5;
+const sampleCharsMax = 36;
+const actions = ['restore', 'keep', 'skip'] as const;
+
+export function objectPlanText(selection: Selection, plan: Plan, listsAll: boolean): string {
+  const { target, deletion, until } = selection;
+  const nameOf = ({ namespace, name }: kubernetes.PlannedObject): string =>
+    namespace === null || namespace === target.name ? name : `${namespace}/${name}`;
+  const namesOf = (objects: Objects): string => {
+    const names = objects.slice(0, sampleNamesMax).map(nameOf);
+    while (names.length > 1 && names.join(', ').length > sampleCharsMax) names.pop();
+    return (
+      names.join(', ') + (objects.length > names.length ? ` and ${objects.length - names.length} more` : '')
+    );
+  };
+  const sorted = plan.objects.toSorted(
+    (a, b) =>
+      actions.indexOf(a.action) - actions.indexOf(b.action) ||
+      Number(a.kind > b.kind) - Number(a.kind < b.kind),
+  );
+  const groupBy = (textOf: (object: kubernetes.PlannedObject) => string | null): Objects[] => [
+    ...kubernetes
+      .indexBy(sorted, (object) =>
+        textOf(object) ? [`${object.kind} ${textOf(object)} ${listsAll && nameOf(object)}`] : [],
+      )
+      .values(),
+  ];
+  const rows = groupBy(({ action, reason }) => `${action} ${reason}`).map((group) => {
+    const { action, kind, reason } = group[0]!;
+    return [action, kind, String(group.length), namesOf(group), reason ?? ''];
+  });
+  const linesOf = (field: 'detail' | 'warning'): string[] =>
+    groupBy((object) => object[field]).map(
+      (group) => `${group[0]!.kind} ${namesOf(group)}: ${group[0]![field]}`,
+    );
+  const warnings = [...linesOf('warning'), ...plan.risks];
+  if (plan.hazard !== undefined) warnings.push(`the controller manager must be stopped: ${plan.hazard}`);
+  const moment = deletion
+    ? `, just before its deletion${deletion.at ? ` at ${localTimeText(deletion.at)}` : ''}`
+    : '';
+  return [
+    ...(until?.at ? [untilText(until)] : []),
+    `Objects of ${target.kind} ${target.name} in ${sourceText(selection)}${moment}:`,
+    table(['ACTION', 'KIND', 'COUNT', 'NAMES', 'REASON'], rows),
+    ...linesOf('detail'),
+    ...warnings.map((warning) => `warning: ${warning}`),
+  ].join('\n');
+}
+
+export function objectsView(
+  selection: Selection,
+  outcome: Outcome<Plan, Plan, KeysRestored>,
+  listsAll: boolean,
+): View {
+  const { plan, notes, steps } = outcome;
+  if (outcome.kind === 'done') return restoredView(selection, plan, outcome.result);
+  if (outcome.kind !== 'planned')
+    return { document: documentOf(selection, plan, 'nothing'), table: 'there is nothing to restore', notes };
+  const next = plan.hazard
+    ? `${kubernetes.stopControllersAdvice}\nthen: ${withoutDryRun()}`
+    : withoutDryRun();
+  return {
+    document: documentOf(selection, plan, 'planned'),
+    table: objectPlanText(selection, plan, listsAll),
+    notes: steps.length > 0 ? [...notes, nextStep(next)] : notes,
+  };
+}
+
+function restoredView(selection: Selection, plan: Plan, { interrupted, ...tally }: KeysRestored): View {
+  const { created, overwritten, conflicts, tooLarge, skipped, seconds } = tally;
+  const countOf = (action: string): number => plan.objects.filter((each) => each.action === action).length;
+  const restored = created + overwritten;
+  if (restored === countOf('restore'))
+    return {
+      document: { ...documentOf(selection, plan, 'restored'), ...tally },
+      table: `${restored} object${restored === 1 ? '' : 's'} restored in ${seconds.toFixed(1)} s; ${countOf('keep')} kept, ${countOf('skip')} skipped`,
+      notes: plan.hazard ? [nextStep(kubernetes.startControllersAdvice)] : [],
+    };
+  const outcome = interrupted ? 'interrupted' : 'incomplete';
+  const first = tooLarge > 0 ? `raise etcd.maxRequestBytes in the topology, then: ${applyCommand()}; ` : '';
+  return {
+    document: { ...documentOf(selection, plan, outcome), ...tally },
+    table: `${outcome}: ${restored} of ${countOf('restore')} objects restored`,
+    exit: interrupted ? 'interrupted' : 'failed',
+    notes: [
+      ...(conflicts > 0 ? [`changed after the comparison: ${skipped.conflicts.join(', ')}`] : []),
+      ...(tooLarge > 0 ? [`too large for a request: ${skipped.tooLarge.join(', ')}`] : []),
+      ...(plan.hazard ? ['keep the controller manager stopped until the restore is complete'] : []),
+      nextStep(`${first}${sameCommand()}   # restores the remaining objects`),
+    ],
+  };
+}
+
+function documentOf(
+  selection: Selection,
+  { objects, risks, hazard }: Plan,
+  outcome: string,
+): NonNullable<View['document']> {
+  const { target, source, sourceRevision, until, deleted } = selection;
+  return {
+    kind: 'ObjectRestore',
+    outcome,
+    target,
+    source: { ...('file' in source && { file: source.file }), revision: sourceRevision },
+    until: until ?? null,
+    deleted: deleted ?? null,
+    objects,
+    risks,
+    stopControllers: hazard ?? null,
+  };
+}

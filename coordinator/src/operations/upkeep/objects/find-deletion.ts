@@ -1,0 +1,91 @@
+/** Finds the cluster's Kubernetes prefix, and the deletion of a Namespace or CRD in its history. */
+import { keyText, kubernetes, latin1 } from '@etcd-agent/etcd';
+import type { CascadeSummary } from '@etcd-agent/protocol';
+import { coordinator } from '../../../base/advice/coordinator.js';
+import { shellWord } from '../../../base/advice/shell-word.js';
+import type { CommandContext } from '../../../base/context.js';
+import { Failure } from '../../../base/failure.js';
+import { localTimeText } from '../../../base/moments.js';
+import type { Cluster } from '../../../cluster/record/open-cluster.js';
+import { readLog } from '../history/read-log.js';
+import { parseEscapedKey } from '../keys/key-text.js';
+import type { RevisionRange } from '../keys/restore-request.js';
+
+export interface Deletion extends CascadeSummary {
+  readonly range: RevisionRange;
+  readonly at: string | null;
+}
+
+export async function findTarget(
+  reader: kubernetes.LiveReader,
+  named: Omit<kubernetes.Target, 'root'>,
+  prefix: string,
+): Promise<kubernetes.Target> {
+  const roots = await kubernetes.findRoots(reader, latin1(parseEscapedKey(prefix)));
+  if (roots.length === 1) return { ...named, root: roots[0]! };
+  if (roots.length === 0)
+    throw new Failure({
+      exit: 'failed',
+      what: `no Kubernetes cluster stores its objects ${prefix === '' ? 'in this etcd' : `under ${prefix}`}`,
+      cause: `with --${named.kind}, the optional prefix is the API server's --etcd-prefix`,
+      next: `${coordinator()} data list`,
+    });
+  throw new Failure({
+    exit: 'usage',
+    what: 'several Kubernetes clusters share this etcd; name the prefix of one',
+    next: roots.map((root) => `${objectsCommand({ ...named, root })} --dry-run`).join('\n'),
+  });
+}
+
+export function objectsCommand({ root, kind, name }: kubernetes.Target): string {
+  const prefix = kubernetes.defaultRoots.includes(root) ? '' : `${shellWord(escapedKey(root))} `;
+  return `${coordinator()} data restore ${prefix}--${kind} ${shellWord(escapedKey(name))}`;
+}
+
+export function escapedKey(key: string): string {
+  return keyText(Buffer.from(key, 'latin1'));
+}
+
+/** @param revision one within the deletion, or null for the latest deletion */
+export async function findDeletion(
+  context: CommandContext,
+  cluster: Cluster,
+  target: kubernetes.Target,
+  revision: number | null,
+): Promise<Deletion> {
+  const { root, kind, name } = target;
+  const key = kubernetes.targetKey(target);
+  const { changes, historyAfter, warnings } = await readLog(context, cluster, {
+    prefix: escapedKey(key),
+    deletion: { root, revision },
+    since: { kind: 'revision', revision: 1, typed: '1' },
+    until: undefined,
+    from: undefined,
+    limit: 1,
+    values: false,
+  });
+  for (const warning of warnings) context.terminal.show(`warning: ${warning}`);
+  const [found] = changes;
+  if (found?.cascade?.isComplete) {
+    const range = { revision: String(found.revision), lastRevision: String(found.lastRevision) };
+    return { ...found.cascade, range, at: found.at };
+  }
+  const start =
+    historyAfter &&
+    `revision ${historyAfter.revision}${historyAfter.at ? ` (${localTimeText(historyAfter.at)})` : ''}`;
+  throw new Failure({
+    exit: 'failed',
+    what: found
+      ? `the deletion of ${kind} ${name} began before the available history`
+      : `found no deletion of ${kind} ${name}${revision === null ? '' : ` at revision ${revision}`}`,
+    where: [start ? `the available history begins after ${start}` : 'the whole history was searched'],
+    ...(!found && {
+      cause: `the name is misspelled, ${start ? 'the deletion is older, ' : ''}or the ${kind} object is encrypted or was deleted directly in etcd`,
+    }),
+    next: [
+      `${coordinator()} data log ${shellWord(escapedKey(kubernetes.directoryOf(key)))}   # lists the recent deletions`,
+      `${coordinator()} snapshot list`,
+      `to choose the state yourself: ${objectsCommand(target)} --from SNAPSHOT   # or --until TIME`,
+    ].join('\n'),
+  });
+}

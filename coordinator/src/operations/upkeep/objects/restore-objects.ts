@@ -1,0 +1,182 @@
+/** The `data restore` operation for a Namespace or CRD. Unlike a prefix, it is compared again after the prompt. */
+import { type GuardedPut, kubernetes } from '@etcd-agent/etcd';
+import { systemClock } from '@etcd-agent/platform';
+import { sameCommand } from '../../../base/advice/coordinator.js';
+import type { CommandContext } from '../../../base/context.js';
+import { Failure } from '../../../base/failure.js';
+import type { PhaseReport } from '../../../base/progress.js';
+import type { Change, Outline, Steps } from '../../runner/change.js';
+import { onceASecond } from '../keys/once-a-second.js';
+import { type RequestLimits, requestBytes, requestLimits } from '../keys/plan/restore-plan.js';
+import { keyAccessFailure } from '../keys/restore-failures.js';
+import { KeyWriter } from '../keys/restore-keys.js';
+import type { KeysRestored } from '../keys/restore-prefix.js';
+import { sourceOptions, sourceText } from '../keys/restore-request.js';
+import { objectsCommand } from './find-deletion.js';
+import { liveReader } from './live-reader.js';
+import type { Selection } from './read-objects.js';
+
+type Plan = kubernetes.RestorePlan;
+
+/** Watches normally deliver a write within milliseconds. */
+const watchDelayMs = 2_000;
+const leasePollMs = 500;
+
+export class RestoreObjectsChange implements Change<Plan, Plan, KeysRestored> {
+  readonly action = 'data restore';
+  readonly interruptsMembers = false;
+  readonly excludesMaintenance = false;
+  readonly duringAdoption = 'onceTaken';
+  private readonly reader: kubernetes.LiveReader;
+  private readonly limits: RequestLimits;
+  private isShown = false;
+  private idleLeaseRevision: string | undefined;
+
+  /** @param show receives the first plan; undefined in a dry run, which does not check the controller manager */
+  constructor(
+    private readonly context: CommandContext,
+    private readonly selection: Selection,
+    private readonly show: ((plan: Plan) => void) | undefined,
+  ) {
+    this.reader = liveReader(selection.reach);
+    this.limits = requestLimits(selection.cluster.topology.etcd);
+  }
+
+  async observe(): Promise<Plan> {
+    const { progress } = this.context;
+    const plan = await progress.phase('Compare the objects', () => this.compare());
+    if (!this.isShown) this.show?.(plan);
+    this.isShown = true;
+    if (plan.hazard === undefined || this.show === undefined) return plan;
+    await progress.phase('Check that the controller manager is stopped', () =>
+      this.requireIdleLease(plan.hazard!),
+    );
+    return plan;
+  }
+
+  plan(plan: Plan): Plan {
+    return plan;
+  }
+
+  outline({ objects, risks, hazard }: Plan): Outline {
+    const { target, cluster, source, sourceRevision, deleted } = this.selection;
+    const { name } = cluster.topology;
+    const byKind = kubernetes.indexBy(objects.filter(kubernetes.isRestored), ({ kind }) => [kind]);
+    const what = `${target.kind} ${target.name} in ${name} from ${sourceText(this.selection)}`;
+    return {
+      steps: [...byKind].map(([kind, { length }]) => `restore ${kind} (${length})`),
+      confirmation:
+        risks.length > 0
+          ? { question: `This restores ${what}, although ${risks.join(', and ')}.`, name }
+          : { question: `Restore ${what}?` },
+      before: { target, source, sourceRevision, risks, hazard },
+      resume: `${objectsCommand(target)} ${deleted ? `--deleted ${deleted.revision}` : sourceOptions(this.selection)}`,
+    };
+  }
+
+  execute(plan: Plan, _observed: Plan, operation: Steps): Promise<KeysRestored> {
+    const { cancellation, progress } = this.context;
+    return cancellation.abortable((signal) =>
+      operation.step('restore the objects', () =>
+        progress.phase('Restore the objects', (report) => this.write(plan, report, signal)),
+      ),
+    );
+  }
+
+  audit({ skipped: _, ...after }: KeysRestored): {
+    outcome: 'ok' | 'failed';
+    after: Record<string, unknown>;
+  } {
+    return { outcome: after.interrupted || after.tooLarge + after.conflicts > 0 ? 'failed' : 'ok', after };
+  }
+
+  private async compare(): Promise<Plan> {
+    const { target, objects, isFromOtherCluster } = this.selection;
+    const live = await kubernetes.readLiveState(this.reader, target.root, objects);
+    const current = live.objects.get(kubernetes.targetKey(target));
+    if (
+      kubernetes.isTerminating(current) &&
+      !objects.some(({ content }) => content?.uid === current!.content!.uid)
+    )
+      throw new Failure({
+        exit: 'refused',
+        what: `another ${target.kind} named ${target.name} is being deleted`,
+        next: `when it is gone: ${sameCommand()}`,
+      });
+    const plan = kubernetes.planRestore(target, objects, live, (decisions) =>
+      this.fitsTransaction(decisions),
+    );
+    const risks = [...plan.risks];
+    if (isFromOtherCluster) risks.push('the snapshot is from another cluster, or predates an address change');
+    if (
+      plan.hazard !== undefined &&
+      (await kubernetes.readControllerLease(this.reader, target.root)) === undefined
+    )
+      risks.push('the controller manager has no Lease that would show whether it is stopped');
+    return { ...plan, risks };
+  }
+
+  private fitsTransaction(decisions: readonly kubernetes.Decision[]): boolean {
+    const bytes = decisions.reduce(
+      (sum, { object }) => sum + requestBytes(object.key.length, object.bytes),
+      0,
+    );
+    return decisions.length <= this.limits.operations && bytes <= this.limits.bytes;
+  }
+
+  /** Watches the Lease for its duration, which does not depend on any host's clock. */
+  private async requireIdleLease(hazard: string): Promise<void> {
+    const read = () => kubernetes.readControllerLease(this.reader, this.selection.target.root);
+    const first = await read();
+    if (first === undefined || first.modRevision === this.idleLeaseRevision) return;
+    for (let waitedMs = 0; waitedMs < first.durationMs; waitedMs += leasePollMs) {
+      await systemClock.sleep(leasePollMs);
+      if ((await read())?.modRevision !== first.modRevision)
+        throw new Failure({
+          exit: 'refused',
+          what: 'the Kubernetes controller manager is running',
+          cause: hazard,
+          next: `${kubernetes.stopControllersAdvice}\nthen: ${sameCommand()}`,
+        });
+    }
+    this.idleLeaseRevision = first.modRevision;
+  }
+
+  private async write({ groups }: Plan, { note }: PhaseReport, signal: AbortSignal): Promise<KeysRestored> {
+    const beganMs = performance.now();
+    const total = groups.reduce((sum, { decisions }) => sum + decisions.length, 0);
+    const report = onceASecond((restored) => note(`${restored} of ${total} objects`));
+    const writer = new KeyWriter({
+      reach: this.selection.reach,
+      limits: this.limits,
+      clock: systemClock,
+      beforeBatch: ({ created, overwritten }) => report(created + overwritten),
+    });
+    const { tally } = writer;
+    try {
+      for (const { decisions, isAtomic, waits } of groups) {
+        if (waits) await systemClock.sleep(watchDelayMs);
+        // Later groups depend on this one, so a skipped object requires a new plan.
+        if (signal.aborted || tally.conflicts + tally.tooLarge > 0) break;
+        if (isAtomic) await writer.write([...this.puts(decisions)]);
+        else await writer.writeAll(this.puts(decisions), signal);
+      }
+    } catch (error) {
+      throw keyAccessFailure(
+        error,
+        `stopped after restoring ${tally.created + tally.overwritten} of ${total} objects`,
+      );
+    }
+    const interrupted = signal.aborted && tally.created + tally.overwritten < total;
+    return { ...tally, interrupted, seconds: (performance.now() - beganMs) / 1_000 };
+  }
+
+  private *puts(decisions: readonly kubernetes.Decision[]): Generator<GuardedPut> {
+    for (const { object, live } of decisions)
+      yield {
+        key: Buffer.from(object.key, 'latin1'),
+        value: this.selection.spool.load(object.offset, object.bytes),
+        modRevision: live?.modRevision ?? '0',
+      };
+  }
+}

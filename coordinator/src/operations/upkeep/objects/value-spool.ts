@@ -1,0 +1,46 @@
+/** Keeps values in an unnamed file, so that they take no memory and outlast a compaction during the prompt. */
+
+import { closeSync, openSync, readSync, writeFileSync } from 'node:fs';
+import { createUnnamedFile } from '@etcd-agent/platform';
+import { refusals } from '../../../base/advice/refusals.js';
+import { Failure } from '../../../base/failure.js';
+
+export interface ValueSpool {
+  /** Returns the value's offset. */
+  store(value: Uint8Array): number;
+  load(offset: number, bytes: number): Uint8Array;
+}
+
+export async function withValueSpool<T>(
+  directory: string,
+  use: (spool: ValueSpool) => Promise<T>,
+): Promise<T> {
+  const file = await createUnnamedFile(directory);
+  const descriptor = openSync(file.path, 'r+');
+  let end = 0;
+  try {
+    return await use({
+      store(value) {
+        try {
+          writeFileSync(descriptor, value);
+        } catch (cause) {
+          const what = `cannot write to ${directory}: ${(cause as Error).message}`;
+          throw new Failure(
+            { exit: 'failed', what, ...refusals.ownDiskFull({ path: directory }) },
+            { cause },
+          );
+        }
+        end += value.length;
+        return end - value.length;
+      },
+      load(offset, bytes) {
+        const value = Buffer.allocUnsafe(bytes);
+        if (readSync(descriptor, value, 0, bytes, offset) === bytes) return value;
+        throw new Error(`a temporary file in ${directory} is truncated`);
+      },
+    });
+  } finally {
+    closeSync(descriptor);
+    await file.close();
+  }
+}

@@ -1,0 +1,117 @@
+/** Groups removals into cascades: a Namespace or CRD, its contents, and what the garbage collector deleted after them. */
+import { indexBy } from './index-by.js';
+import { containersOf, directoryOf, type ObjectPath, type Target, targetAt, targetKey } from './layout.js';
+import type { Removal, Removals } from './removals.js';
+
+export interface Cascade {
+  readonly target: Target;
+  readonly revision: number;
+  readonly lastRevision: number;
+  /** False if the deletion began before the history that was read. */
+  readonly isComplete: boolean;
+  readonly objects: number;
+  /** The prefixes of all its objects, or undefined if some are unknown. */
+  readonly directories: readonly string[] | undefined;
+  /** Opaque objects that were deleted alongside a CRD's objects, and probably belonged to them. */
+  readonly presumedDependents: readonly string[];
+}
+
+/** Whether so much time passed between two revisions that their changes are unrelated. */
+export type IsApart = (older: number, newer: number) => boolean;
+
+/** The changes of a key, or of a container's contents, that belong to the cascade of `origin`. */
+interface Span {
+  readonly key: string;
+  readonly from: number;
+  readonly until: number;
+  readonly origin: Removal;
+}
+
+export class Cascades {
+  private readonly byContainer: Map<string, Removal[]>;
+  private readonly byOwner: Map<string, Removal[]>;
+  private readonly members = new Map<Removal, Set<Removal>>();
+  private readonly spans: Map<string, Span[]>;
+
+  constructor(
+    private readonly removals: Removals,
+    private readonly isApart: IsApart,
+  ) {
+    const { ofTargets, ofOthers } = removals;
+    this.byContainer = indexBy(ofOthers, ({ path }) => containersOf(path).map(targetKey));
+    this.byOwner = indexBy(ofOthers, ({ owners }) => owners);
+    const spans: Span[] = [];
+    for (const origin of ofTargets.filter(({ isMarked }) => isMarked)) {
+      const { key, root } = origin.path;
+      const from = origin.isComplete ? origin.revision : 0;
+      const contents = (this.byContainer.get(key) ?? []).filter(
+        ({ revision }) => revision >= from && revision <= origin.endRevision,
+      );
+      const members = new Set([origin, ...contents]);
+      this.addDependents(origin, members);
+      if (targetAt(origin.path)!.kind === 'crd') this.addPresumedDependents(origin, members);
+      this.members.set(origin, members);
+      spans.push({ key, from, until: origin.endRevision, origin });
+      // The API server releases a Service's address, and allocates it again after a restore.
+      spans.push({ key: `${root}ipaddresses/`, from, until: origin.lastRevision, origin });
+      for (const { path, revision, lastRevision } of [...members].slice(1 + contents.length))
+        spans.push({ key: path.key, from: revision, until: lastRevision, origin });
+    }
+    this.spans = indexBy(spans, ({ key }) => [key]);
+  }
+
+  /** Returns the removal of the Namespace or CRD that caused a change. */
+  originOf(path: ObjectPath, revision: number): Removal | undefined {
+    return [path.key, path.resourcePrefix, ...containersOf(path).map(targetKey)]
+      .flatMap((key) => this.spans.get(key) ?? [])
+      .find(({ from, until }) => from <= revision && revision <= until)?.origin;
+  }
+
+  describe(origin: Removal): Cascade {
+    const members = [...this.members.get(origin)!];
+    const contents = new Set(this.byContainer.get(origin.path.key));
+    const directories = new Set(members.map(({ path }) => directoryOf(path.key)));
+    return {
+      target: targetAt(origin.path)!,
+      revision: origin.revision,
+      lastRevision: lastRevisionOf(members),
+      isComplete: origin.isComplete,
+      objects: new Set(members.map(({ path }) => path.key)).size,
+      directories: this.removals.hasDropped ? undefined : [...directories],
+      presumedDependents: members
+        .filter((each) => each.uid === undefined && !contents.has(each))
+        .map(({ path }) => path.key),
+    };
+  }
+
+  /** A restore brings the UIDs back, so a dependent that was created or restored later is not a member. */
+  private addDependents(origin: Removal, members: Set<Removal>): void {
+    const uids = new Set<string>();
+    for (const { uid = '' } of members) {
+      uids.add(uid);
+      for (const each of this.byOwner.get(uid) ?? [])
+        if (mayFollow(each, origin) && each.owners.every((owner) => uids.has(owner))) members.add(each);
+    }
+  }
+
+  private addPresumedDependents(origin: Removal, members: Set<Removal>): void {
+    const namespaces = new Set([...members].slice(1).map(({ path }) => path.namespace));
+    let last = lastRevisionOf([...members]);
+    for (const each of this.removals.ofOthers.toReversed()) {
+      if (each.uid !== undefined || !mayFollow(each, origin)) continue;
+      if (each.revision > last && this.isApart(last, each.revision)) return;
+      if (!namespaces.has(each.path.namespace) && !namespaces.has('')) continue;
+      members.add(each);
+      last = Math.max(last, each.revision);
+    }
+  }
+}
+
+function mayFollow({ path, revision, createRevision }: Removal, origin: Removal): boolean {
+  const isInTime = revision > origin.revision && (origin.isDeleted || revision <= origin.endRevision);
+  return isInTime && createRevision <= origin.endRevision && path.root === origin.path.root;
+}
+
+function lastRevisionOf(removals: readonly Removal[]): number {
+  return removals.reduce((last, { lastRevision }) => Math.max(last, lastRevision), 0);
+}

@@ -1,0 +1,122 @@
+/** Reads the parts of the running cluster that a restore depends on. */
+import { latin1 } from '../keys/key-text.js';
+import {
+  containersOf,
+  defaultRoots,
+  directoryOf,
+  parsePath,
+  prefixesOf,
+  resources,
+  targetAt,
+  targetKey,
+} from './layout.js';
+import { encryptionKeyOf, identity, type KubernetesObject, readContent, readObject } from './objects.js';
+
+interface Entry {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  readonly modRevision: string;
+}
+
+export interface LiveReader {
+  read(key: string): Promise<Entry | undefined>;
+  entries(prefix: string): AsyncIterable<Entry>;
+  keys(prefix: string): AsyncIterable<string>;
+}
+
+export interface LiveObject extends KubernetesObject {
+  readonly modRevision: string;
+}
+
+export interface LiveState {
+  readonly objects: ReadonlyMap<string, LiveObject>;
+  /** The encryption keys that the API server can evidently use, for each resource. */
+  readonly encryptionKeys: ReadonlyMap<string, ReadonlySet<string>>;
+}
+
+/** Every cluster has this key, and cannot delete it. */
+const landmark = 'namespaces/kube-system';
+
+/** Searches under the prefix only if neither it nor a default is a root. */
+export async function findRoots(reader: LiveReader, prefix: string): Promise<string[]> {
+  const roots: string[] = [];
+  for (const root of prefix === '' ? defaultRoots : [prefix.replace(/\/?$/, '/')])
+    if (await reader.read(root + landmark)) roots.push(root);
+  if (roots.length > 0) return roots;
+  for await (const key of reader.keys(prefix))
+    if (key.endsWith(`/${landmark}`)) roots.push(key.slice(0, -landmark.length));
+  return roots;
+}
+
+/** Returns undefined if the controller manager runs without leader election. */
+export async function readControllerLease(
+  reader: LiveReader,
+  root: string,
+): Promise<{ readonly modRevision: string; readonly durationMs: number } | undefined> {
+  const entry = await reader.read(`${root}leases/kube-system/kube-controller-manager`);
+  if (entry === undefined) return undefined;
+  const seconds = readContent(entry.value, 'leases')?.lease?.seconds ?? 0;
+  return { modRevision: entry.modRevision, durationMs: 1_000 * Math.min(Math.max(seconds, 15), 180) };
+}
+
+export async function readLiveState(
+  reader: LiveReader,
+  root: string,
+  selected: readonly KubernetesObject[],
+): Promise<LiveState> {
+  const objects = new Map<string, LiveObject>();
+  const add = (entry: Entry | undefined): void => {
+    const path = entry && parsePath(latin1(entry.key), root);
+    if (path) objects.set(path.key, { ...readObject(path, entry.value), modRevision: entry.modRevision });
+  };
+  const prefixes = new Set<string>();
+  const keys = new Set<string>();
+  for (const object of selected) {
+    if (targetAt(object) !== undefined) keys.add(object.key);
+    else
+      prefixes.add(object.resource === resources.service ? object.resourcePrefix : directoryOf(object.key));
+    if (object.resource === resources.claim) prefixes.add(`${root}${resources.volume}/`);
+    for (const container of containersOf(object)) keys.add(targetKey(container));
+  }
+  for await (const key of possibleOwnerKeys(reader, root, selected)) keys.add(key);
+  for (const prefix of prefixes) for await (const entry of reader.entries(prefix)) add(entry);
+  for (const key of keys) add(await reader.read(key));
+  return { objects, encryptionKeys: await readEncryptionKeys(reader, selected) };
+}
+
+/** An owner reference has a kind and not a resource, so owners outside the selection are searched by name. */
+async function* possibleOwnerKeys(
+  reader: LiveReader,
+  root: string,
+  selected: readonly KubernetesObject[],
+): AsyncGenerator<string> {
+  const uids = new Set(selected.map(({ content }) => content?.uid));
+  const names = new Set<string>();
+  for (const { content, namespace, resource } of selected)
+    for (const { uid, name } of content?.owners ?? [])
+      if (!uids.has(uid) && resource !== 'pods') names.add(`${namespace}/${name}`).add(`/${name}`);
+  if (names.size === 0) return;
+  for (const prefix of prefixesOf(root))
+    for await (const key of reader.keys(prefix)) {
+      const path = parsePath(key, root);
+      if (path && names.has(`${path.namespace}/${path.name}`)) yield key;
+    }
+}
+
+async function readEncryptionKeys(
+  reader: LiveReader,
+  selected: readonly KubernetesObject[],
+): Promise<LiveState['encryptionKeys']> {
+  const found = new Map<string, Set<string>>();
+  const searched = new Set<string>();
+  for (const { resourcePrefix, encryptionKey } of selected) {
+    const used = found.get(resourcePrefix) ?? new Set<string>();
+    found.set(resourcePrefix, used);
+    if (used.has(encryptionKey) || searched.has(resourcePrefix + encryptionKey)) continue;
+    searched.add(resourcePrefix + encryptionKey);
+    for await (const { value } of reader.entries(resourcePrefix))
+      if (used.add(encryptionKeyOf(value)).has(encryptionKey)) break;
+    if (used.size === 0) used.add(identity);
+  }
+  return found;
+}

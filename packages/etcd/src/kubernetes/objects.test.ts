@@ -1,0 +1,30 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { encodeMessage } from '../protobuf.js';
+import { stored } from '../testing/kubernetes-objects.js';
+import { markedMsOf, readContent } from './objects.js';
+
+const metadata = encodeMessage('web', '', 'shop', '', 'uid', '', 1n, '', encodeMessage(130n), 30n);
+const pod = Buffer.concat([
+  Buffer.from('k8s\0'),
+  encodeMessage(encodeMessage('v1', 'Pod'), encodeMessage(metadata)),
+]);
+
+test("an object was marked one grace period before its deletionTimestamp, and another application's value never is", () => {
+  expect(markedMsOf(pod)).toBe(100_000);
+  expect(markedMsOf(Buffer.from('{"metadata":{"deletionTimestamp":"2026-01-01"}}'))).toBeUndefined();
+});
+
+test('a damaged value never throws, and a truncated one is opaque', () => {
+  const property = fc.property(
+    fc.constantFrom(pod, stored('Service/a')),
+    fc.nat(),
+    fc.nat(255),
+    (value, position, byte) => {
+      const at = position % value.length;
+      expect(() => readContent(value.with(at, byte), 'services/specs')).not.toThrow();
+      expect(readContent(value.subarray(0, at))).toBeUndefined();
+    },
+  );
+  fc.assert(property, { seed: 1, numRuns: 1_000 });
+});

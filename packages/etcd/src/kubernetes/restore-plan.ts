@@ -1,0 +1,97 @@
+/** Plans the restore of a Namespace or CRD, and describes what it cannot bring back. All text in the result is escaped. */
+import { type Decision, decide, isRestored } from './decisions.js';
+import { indexBy } from './index-by.js';
+import { resources, type Target } from './layout.js';
+import type { LiveState } from './live-state.js';
+import { isTerminating, kindText, printable } from './objects.js';
+import type { SourceObject } from './selection.js';
+import { type FitsTransaction, orderWrites, type WriteOrder } from './write-order.js';
+
+export interface PlannedObject {
+  readonly kind: string;
+  readonly namespace: string | null;
+  readonly name: string;
+  readonly uid: string | null;
+  readonly action: Decision['action'];
+  readonly reason: string | null;
+  readonly detail: string | null;
+  /** What does not come back with the object, or needs attention afterward. */
+  readonly warning: string | null;
+}
+
+export interface RestorePlan extends WriteOrder {
+  readonly objects: readonly PlannedObject[];
+  /** Dangers to the rest of the cluster, which the operator must accept explicitly. */
+  readonly risks: readonly string[];
+}
+
+export const stopControllersAdvice =
+  'stop kube-controller-manager on every control plane node; with kubeadm: mv /etc/kubernetes/manifests/kube-controller-manager.yaml /etc/kubernetes/';
+export const startControllersAdvice =
+  'start kube-controller-manager again; with kubeadm: mv /etc/kubernetes/kube-controller-manager.yaml /etc/kubernetes/manifests/';
+
+export function planRestore(
+  target: Target,
+  selected: readonly SourceObject[],
+  live: LiveState,
+  fits: FitsTransaction,
+): RestorePlan {
+  const decisions = decide(target, selected, live.objects);
+  const restored = decisions.filter(isRestored).map(({ object }) => object);
+  const text = (value: string | undefined): string | null => (value ? printable(value) : null);
+  return {
+    ...orderWrites(target, decisions, fits),
+    objects: decisions.map((decision) => ({
+      kind: kindText(decision.object),
+      namespace: text(decision.object.namespace),
+      name: printable(decision.object.name, 'latin1'),
+      uid: text(decision.object.content?.uid),
+      action: decision.action,
+      reason: text(decision.reason),
+      detail: text(decision.detail),
+      warning: text(warningFor(decision, live)),
+    })),
+    risks: [...indexBy(restored, (object) => risksOf(object, live)).keys()].map((risk) => printable(risk)),
+  };
+}
+
+function warningFor(decision: Decision, state: LiveState): string | undefined {
+  const { object, live } = decision;
+  const claimWarning = volumeWarning(decision, state);
+  if (claimWarning !== undefined || !isRestored(decision)) return claimWarning;
+  if (object.resource === 'jobs') return 'a Job that had not finished runs again';
+  if (object.resource === 'pods')
+    return 'the containers start again on the same node, without their local data';
+  if (object.content?.service?.type === 'LoadBalancer') return 'the load balancer may get a new address';
+  return live && 'any cleanup that the finalizers have done outside the cluster is final';
+}
+
+/** A claim returns even without its volume, because its workload would otherwise start on a new, empty one. */
+function volumeWarning(decision: Decision, { objects }: LiveState): string | undefined {
+  const { object, live } = decision;
+  const name = object.content?.claim?.volume;
+  if (!name || (!isRestored(decision) && live?.content?.claim?.volume === name)) return undefined;
+  const found = objects.get(`${object.root}${resources.volume}/${name}`);
+  const outcome = isRestored(decision) ? '; the claim will be Lost' : '';
+  if (found === undefined) return `volume ${name} was deleted, and its contents cannot come back${outcome}`;
+  const { claimUid, reclaimPolicy = 'Retain' } = found.content?.volume ?? {};
+  if (claimUid && claimUid !== object.content!.uid)
+    return `volume ${name} belongs to another claim${outcome}`;
+  if (!isRestored(decision)) return `the previous data is on volume ${name}, which stays unbound`;
+  const isReclaimed = isTerminating(found) || (live === undefined && reclaimPolicy !== 'Retain');
+  return isReclaimed ? `volume ${name} is being reclaimed, so its contents may be lost` : undefined;
+}
+
+function risksOf(
+  { resource, resourcePrefix, encryptionKey, content }: SourceObject,
+  live: LiveState,
+): string[] {
+  const risks: string[] = [];
+  if (!live.encryptionKeys.get(resourcePrefix)?.has(encryptionKey))
+    risks.push(
+      `no live ${resource} use the encryption key ${encryptionKey}; unless the API server's EncryptionConfiguration still has it, every list of ${resource} will fail`,
+    );
+  if (content === undefined && ['pods', resources.service, resources.claim].includes(resource))
+    risks.push(`the ${resource} are unreadable, so their owners, addresses and volumes were not checked`);
+  return risks;
+}

@@ -1,0 +1,64 @@
+/** Selects a Namespace or CRD, its contents and their dependents from an earlier state. */
+import type { StoredKey } from '../keys/key-client.js';
+import { latin1 } from '../keys/key-text.js';
+import { indexBy } from './index-by.js';
+import { containersOf, parsePath, type Target, targetAt, targetKey } from './layout.js';
+import { type KubernetesObject, readObject } from './objects.js';
+
+export interface SourceObject extends KubernetesObject {
+  readonly hasLease: boolean;
+  /** An opaque object outside the target is `presumed` to be a dependent if it was deleted at the same time. */
+  readonly relation: 'inside' | 'dependent' | 'presumed' | 'unknown';
+  /** What `store` returned for the value. */
+  readonly offset: number;
+}
+
+/**
+ * @param store keeps a value out of memory until it is written
+ * @param presumed undefined if the history of the deletion is unknown
+ */
+export async function selectObjects(
+  target: Target,
+  keys: AsyncIterable<StoredKey>,
+  store: (value: Uint8Array) => number,
+  presumed?: ReadonlySet<string>,
+): Promise<SourceObject[]> {
+  const candidates: SourceObject[] = [];
+  for await (const { key, value, lease } of keys) {
+    const path = parsePath(latin1(key), target.root);
+    if (path === undefined) continue;
+    const object = readObject(path, value);
+    const relation = relationOf(object, target, presumed);
+    if (relation !== undefined)
+      candidates.push({ ...object, relation, hasLease: lease !== '0', offset: store(value) });
+  }
+  const selected = new Set(
+    candidates.filter(({ relation }) => relation === 'inside' || relation === 'presumed'),
+  );
+  const byOwner = indexBy(candidates, ({ content }) => content?.owners.map(({ uid }) => uid) ?? []);
+  const uids = new Set<string | undefined>();
+  const namespaces = new Set<string>();
+  for (const { key, content, namespace } of selected) {
+    uids.add(content?.uid);
+    if (key !== targetKey(target)) namespaces.add(namespace);
+    // The garbage collector spares an object that has another owner.
+    for (const each of byOwner.get(content?.uid ?? '') ?? [])
+      if (each.content!.owners.every(({ uid }) => uids.has(uid))) selected.add(each);
+  }
+  const isNearby = ({ namespace }: SourceObject): boolean => namespaces.has(namespace) || namespaces.has('');
+  return candidates.filter((each) => selected.has(each) || (each.relation === 'unknown' && isNearby(each)));
+}
+
+function relationOf(
+  object: KubernetesObject,
+  target: Target,
+  presumed: ReadonlySet<string> | undefined,
+): SourceObject['relation'] | undefined {
+  const { key, content, resource } = object;
+  if ([key, ...containersOf(object).map(targetKey)].includes(targetKey(target))) return 'inside';
+  // Owned Pods are numerous and never restored. An owned Namespace or CRD has a cascade of its own.
+  if (resource === 'pods' || targetAt(object) !== undefined) return undefined;
+  if (content !== undefined) return content.owners.length > 0 ? 'dependent' : undefined;
+  if (presumed !== undefined) return presumed.has(key) ? 'presumed' : undefined;
+  return target.kind === 'crd' ? 'unknown' : undefined;
+}

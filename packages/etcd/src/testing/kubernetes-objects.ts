@@ -1,0 +1,19 @@
+/** Kubernetes objects as the API server stores them in JSON. */
+export const encrypted: Buffer = Buffer.from('k8s:enc:aescbc:v1:key1:ciphertext');
+
+interface Parts {
+  /** Each has the form of `id`. */
+  readonly owners?: readonly string[];
+  readonly isMarked?: boolean;
+  readonly spec?: object;
+}
+
+/** @param id `KIND/NAME[/GENERATION]`, which also serves as the UID */
+export function stored(id: string, { owners = [], isMarked, spec }: Parts = {}): Buffer {
+  const metadata = {
+    uid: id,
+    ownerReferences: owners.map((uid) => ({ uid, kind: uid.split('/')[0], name: uid.split('/')[1] })),
+    ...(isMarked && { deletionTimestamp: '2026-01-01T00:00:00Z' }),
+  };
+  return Buffer.from(JSON.stringify({ apiVersion: 'v1', kind: id.split('/')[0], metadata, spec }));
+}

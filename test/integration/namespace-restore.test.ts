@@ -1,0 +1,82 @@
+/** `data restore --namespace` on a real etcd with a custom prefix, no archive and no API server. The tests run in order. */
+import { join } from 'node:path';
+import { beforeAll, expect, test } from 'vitest';
+import { expectExit, type TestCluster, testCluster, waitFor } from '../support/index.js';
+import { etcdctl } from '../worlds/history/archived-cluster.js';
+import { encodeObject, StoredNamespace } from '../worlds/kubernetes/stored-namespace.js';
+
+let cluster: TestCluster;
+let shop: StoredNamespace;
+let snapshot: string;
+const objects = 3_000;
+const ciphertext = Buffer.from('k8s:enc:aescbc:v1:retired:\xff\x00\x80', 'latin1');
+const command = ['data', 'restore', '--namespace', 'shop', '--yes'];
+const restore = (...args: string[]) => cluster.coordinator([...command, ...args]);
+const read = async (path: string) => (await shop.client.read(Buffer.from(`/tenant/a/${path}`)))?.value;
+
+beforeAll(async () => {
+  cluster = await testCluster({ nodes: 1 });
+  await cluster.prepare();
+  await cluster.must(['bootstrap', '--yes']);
+  expectExit(await restore(), 1, 'no Kubernetes cluster');
+  shop = await StoredNamespace.create(cluster, '/tenant/a/', objects);
+  await shop.put('secrets/shop/login', ciphertext);
+  snapshot = join(cluster.dir, 'before.db');
+  await cluster.must(['snapshot', 'save', snapshot]);
+  await shop.delete('secrets/shop/login');
+  return () => {
+    shop.client.close();
+    return cluster.close();
+  };
+});
+
+test('a wrong name, point or option is rejected before any write', async () => {
+  const { revision } = await shop.count();
+  expectExit(await cluster.coordinator(['data', 'restore', '--crd', 'widgets']), 2, 'PLURAL.GROUP');
+  expectExit(await restore('--overwrite'), 2, 'keeps live objects');
+  expectExit(await restore('--deleted', '2'), 1, 'found no deletion of namespace shop at revision 2');
+  expectExit(await restore('--until', String(Number(revision) - 9)), 1, 'already terminating');
+  expectExit(await restore('--until', '99999999'), 2, 'does not exist yet');
+  expect((await shop.count()).count).toBe(0);
+});
+
+test('an encryption key that no live value uses requires the cluster name', async () => {
+  expectExit(await restore(), 2, 'aescbc:v1:retired');
+  expect((await shop.count()).count).toBe(0);
+});
+
+test('a killed restore can be repeated, and writes the original bytes', async () => {
+  const running = cluster.startCoordinator([...command, '--confirm', cluster.name]);
+  await waitFor('the first objects', async () => (await shop.count()).count > 0, 120_000, 5);
+  running.kill('SIGKILL');
+  await running.ended;
+  expectExit(await restore('--confirm', cluster.name), 0);
+  expect((await shop.count()).count).toBe(objects);
+  expect(await read('secrets/shop/login')).toEqual(ciphertext);
+  expect(await read('namespaces/shop')).toEqual(encodeObject('Namespace', 'shop'));
+});
+
+test('a deletion before the window is reported, and --from restores it', async () => {
+  await shop.delete();
+  await shop.put('configmaps/default/slow', encodeObject('ConfigMap', 'slow'));
+  await shop.put('configmaps/default/slow', encodeObject('ConfigMap', 'slow', new Date(1_700_000_000_000)));
+  await cluster.must(['compact', '--yes']);
+  expectExit(await restore(), 1, 'the available history begins after revision');
+  const { stdout } = await restore('--from', snapshot, '-o', 'json');
+  expect(JSON.parse(stdout)).toMatchObject({
+    outcome: 'restored',
+    created: objects + 1,
+    target: { root: '/tenant/a/' },
+  });
+});
+
+test('the undo of an object whose intact value is compacted names the time of its mark', async () => {
+  const key = '/tenant/a/configmaps/default/slow';
+  const { revision } = (await etcdctl(cluster, 'del', key)).header;
+  expectExit(
+    await cluster.coordinator(['data', 'restore', key, '--deleted', String(revision), '--yes']),
+    1,
+    '--until @1700000000',
+  );
+  expect(await read('configmaps/default/slow')).toBeUndefined();
+});

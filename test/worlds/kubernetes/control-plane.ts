@@ -1,0 +1,67 @@
+/** An API server that encrypts Secrets and a controller manager, without a kubelet, on an etcd that archives its log. */
+import { randomBytes } from 'node:crypto';
+import { cpSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type Running, waitFor } from '../../support/index.js';
+import { continuous, waitMs } from '../history/archived-cluster.js';
+import { controllerManager } from './binary.js';
+import { KubernetesWorld } from './kubernetes-world.js';
+
+const kubeconfig = `
+clusters: [{ name: test, cluster: { server: "https://127.0.0.1:6443", insecure-skip-tls-verify: true } }]
+users: [{ name: test, user: { token: test } }]
+contexts: [{ name: test, context: { cluster: test, user: test } }]
+current-context: test`;
+
+const encryption = `
+apiVersion: apiserver.config.k8s.io/v1
+kind: EncryptionConfiguration
+resources:
+  - resources: [secrets]
+    providers: [{ aesgcm: { keys: [{ name: key1, secret: "${randomBytes(32).toString('base64')}" }] } }]`;
+
+export class ControlPlane extends KubernetesWorld {
+  private controllers: Running | undefined;
+
+  override async start(): Promise<void> {
+    const { dir } = this;
+    await super.start(1);
+    const { stdout: topology } = await this.must('coordinator topology');
+    writeFileSync(join(dir, 'cluster.yaml'), topology.replace(/^snapshots:.*\n( .*\n)*/m, '') + continuous);
+    writeFileSync(join(dir, 'kubeconfig'), kubeconfig);
+    writeFileSync(join(dir, 'encryption.yaml'), encryption);
+    await this.must('coordinator apply -f cluster.yaml --yes');
+    const issued = await this.must('coordinator certs client k8s --for kube-apiserver');
+    const [, from, to] = /copy the files in (\S+) to (\S+)/.exec(issued.stderr)!;
+    cpSync(from!, join(dir, to!), { recursive: true });
+    await this.startApiServer([
+      ...issued.stdout.replaceAll('=/etc/', `=${dir}/etc/`).trim().split('\n'),
+      '--encryption-provider-config=encryption.yaml --etcd-compaction-interval=0',
+    ]);
+    await this.eventually('api /readyz');
+    await this.eventually('coordinator events | grep "a test replay of"');
+  }
+
+  /** A long renewal deadline lets the same process, with its caches, outlast a restore of etcd. */
+  startControllers(): void {
+    const flags = [
+      `--kubeconfig=${this.dir}/kubeconfig --secure-port=0 --service-account-private-key-file=accounts.pem`,
+      '--leader-elect-lease-duration=120s --leader-elect-renew-deadline=110s',
+    ];
+    this.controllers = this.spawn(`exec "${controllerManager}" ${flags.join(' ')}`);
+  }
+
+  async stopControllers(): Promise<void> {
+    this.controllers!.kill('SIGKILL');
+    await this.controllers!.ended;
+  }
+
+  async create(manifests: readonly string[]): Promise<void> {
+    writeFileSync(join(this.dir, 'objects.yaml'), manifests.map((each) => `---\n${each}\n`).join(''));
+    await this.must('kubectl create --validate=false -f objects.yaml');
+  }
+
+  async eventually(script: string): Promise<void> {
+    await waitFor(script, async () => (await this.run(script)).code === 0, waitMs, 1_500);
+  }
+}

@@ -1,0 +1,58 @@
+/** Kubernetes objects for the undo tests. */
+export const password = 'correct-horse-battery';
+
+/** @param metadata and `body` are the contents of YAML flow mappings */
+export function manifest(type: string, metadata: string, body = ''): string {
+  const [kind, apiVersion = 'v1'] = type.split(' ');
+  return `{ apiVersion: ${apiVersion}, kind: ${kind}, metadata: { ${metadata} }, ${body} }`;
+}
+
+export function definition(kind: string): string {
+  const plural = `${kind.toLowerCase()}s`;
+  const schema = 'schema: { openAPIV3Schema: { type: object, x-kubernetes-preserve-unknown-fields: true } }';
+  return manifest(
+    'CustomResourceDefinition apiextensions.k8s.io/v1',
+    `name: ${plural}.example.com`,
+    `spec: { group: example.com, scope: Namespaced, names: { kind: ${kind}, plural: ${plural} },
+      versions: [{ name: v1, served: true, storage: true, ${schema} }] }`,
+  );
+}
+
+export function deployment(metadata: string): string {
+  return manifest('Deployment apps/v1', metadata, `spec: { ${podsOf('web')} }`);
+}
+
+export function secret(metadata: string): string {
+  return manifest('Secret', metadata, `stringData: { password: ${password} }`);
+}
+
+export function service(metadata: string, nodePort: number): string {
+  return manifest(
+    'Service',
+    metadata,
+    `spec: { type: NodePort, selector: { app: web }, ports: [{ port: 80, nodePort: ${nodePort} }] }`,
+  );
+}
+
+export function volume(name: string): string {
+  const spec = `storageClassName: ${name}, accessModes: [ReadWriteOnce], capacity: { storage: 1Gi }, hostPath: { path: /data }`;
+  return manifest(
+    'PersistentVolume',
+    `name: ${name}`,
+    `spec: { ${spec}, persistentVolumeReclaimPolicy: Retain }`,
+  );
+}
+
+export function claimSpec(volumeName: string): string {
+  return `spec: { storageClassName: ${volumeName}, accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } }`;
+}
+
+export function statefulSet(metadata: string, volumeName: string): string {
+  const claims = `volumeClaimTemplates: [{ metadata: { name: data }, ${claimSpec(volumeName)} }]`;
+  return manifest('StatefulSet apps/v1', metadata, `spec: { ${podsOf('db')}, ${claims} }`);
+}
+
+function podsOf(app: string): string {
+  return `selector: { matchLabels: { app: ${app} } },
+    template: { metadata: { labels: { app: ${app} } }, spec: { containers: [{ name: main, image: pause }] } }`;
+}
