@@ -23,6 +23,8 @@ function varint(value: bigint): Uint8Array {
   return Uint8Array.of(...bytes, Number(rest));
 }
 
+const empty = new Uint8Array();
+
 /** A decoded message. A missing field has its zero value, because protobuf omits zero values on the wire. */
 export class Message {
   readonly #numbers = new Map<number, number | bigint>();
@@ -56,11 +58,11 @@ export class Message {
 
   /** Returns a view into the encoded message, not a copy. */
   bytes(field: number): Uint8Array {
-    return this.repeated(field).at(-1) ?? new Uint8Array();
+    return this.#strings.findLast(([each]) => each === field)?.[1] ?? empty;
   }
 
   text(field: number): string {
-    return this.texts(field).at(-1) ?? '';
+    return Buffer.from(this.bytes(field)).toString('utf8');
   }
 
   texts(field: number): string[] {

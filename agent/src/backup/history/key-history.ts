@@ -130,7 +130,8 @@ export class KeyHistory implements LogArchive {
     const { cluster, etcd, hold } = spec;
     if (hold !== undefined)
       throw new Fault('refused', 'a restore or recovery is in progress', 'coordinator status');
-    await Promise.all([this.archiver.flush(), this.host.clock.sleep(commitMs)]);
+    // A deletion that is still running continues during the search anyway.
+    await Promise.all([this.archiver.flush(), this.host.clock.sleep(request.deletion ? 0 : commitMs)]);
     const history = request.history ?? historyOf(cluster);
     const { position, isCurrent, directory } = this.timeline;
     // Later changes have no sample yet, so their time and user would be unknown.

@@ -40,7 +40,7 @@ export const identity = 'identity';
 
 export function readObject(path: ObjectPath, value: Uint8Array): KubernetesObject {
   const content = readContent(value, path.resource);
-  return { ...path, content, encryptionKey: encryptionKeyOf(value), bytes: value.length };
+  return { content, encryptionKey: content ? identity : encryptionKeyOf(value), bytes: value.length, ...path };
 }
 
 /** Returns `PROVIDER:VERSION:NAME`, or `identity`. */

@@ -30,7 +30,7 @@ export async function selectObjects(
     const object = readObject(path, value);
     const relation = relationOf(object, target, presumed);
     if (relation !== undefined)
-      candidates.push({ ...object, relation, hasLease: lease !== '0', offset: store(value) });
+      candidates.push(Object.assign(object, { relation, hasLease: lease !== '0', offset: store(value) }));
   }
   const selected = new Set(
     candidates.filter(({ relation }) => relation === 'inside' || relation === 'presumed'),

@@ -33,6 +33,8 @@ export async function dataRestore(context: CommandContext, flags: Options<'data 
   const { prefix = '', from, revision, until, deleted, overwrite } = flags;
   limitHeapGrowth();
   if ((flags.namespace ?? flags.crd) !== undefined) return dataRestoreObjects(context, flags);
+  // Unlike objects, keys do not stay in memory, so a small young generation costs no time.
+  setFlagsFromString('--semi-space-growth-factor=1');
   // An empty or missing prefix is usually an unset shell variable, so it must not select every key.
   if ((prefix === '') !== flags.all)
     throw new Failure({
@@ -79,7 +81,6 @@ async function restoreKeys(
 
 /** Streaming keys produces garbage quickly. By default, V8 responds by growing the heap far beyond the live data. */
 function limitHeapGrowth(): void {
-  setFlagsFromString('--semi-space-growth-factor=1');
   setFlagsFromString('--heap-growing-percent=20');
   // Unlike other commands, this one runs long enough to benefit from the optimizing compiler.
   setFlagsFromString('--opt');

@@ -5,6 +5,8 @@ import { createUnnamedFile } from '@etcd-agent/platform';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 
+const pendingBytesMax = 256 * 1024;
+
 export interface ValueSpool {
   /** Returns the value's offset. */
   store(value: Uint8Array): number;
@@ -17,23 +19,29 @@ export async function withValueSpool<T>(
 ): Promise<T> {
   const file = await createUnnamedFile(directory);
   const descriptor = openSync(file.path, 'r+');
+  const pending: Uint8Array[] = [];
+  let written = 0;
   let end = 0;
+  const flush = (): void => {
+    try {
+      writeFileSync(descriptor, Buffer.concat(pending.splice(0)));
+      written = end;
+    } catch (cause) {
+      const what = `cannot write to ${directory}: ${(cause as Error).message}`;
+      throw new Failure({ exit: 'failed', what, ...refusals.ownDiskFull({ path: directory }) }, { cause });
+    }
+  };
   try {
     return await use({
       store(value) {
-        try {
-          writeFileSync(descriptor, value);
-        } catch (cause) {
-          const what = `cannot write to ${directory}: ${(cause as Error).message}`;
-          throw new Failure(
-            { exit: 'failed', what, ...refusals.ownDiskFull({ path: directory }) },
-            { cause },
-          );
-        }
+        // Copying releases the page that the value came from.
+        pending.push(Buffer.from(value));
         end += value.length;
+        if (end - written > pendingBytesMax) flush();
         return end - value.length;
       },
       load(offset, bytes) {
+        if (written < end) flush();
         const value = Buffer.allocUnsafe(bytes);
         if (readSync(descriptor, value, 0, bytes, offset) === bytes) return value;
         throw new Error(`a temporary file in ${directory} is truncated`);
