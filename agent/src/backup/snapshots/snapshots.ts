@@ -11,6 +11,7 @@ import {
 } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { type AnnouncedFile, beginUpload, partialPath, receivePiece } from '../../host/file-upload.js';
+import { Mutex } from '../../host/mutex.js';
 import { SingleTask } from '../../host/single-task.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
 import { findQuarantine } from '../../member/data/data-dir.js';
@@ -35,6 +36,7 @@ export type DataDirRequest = Omit<RestoreRequest, 'file' | 'checksum'>;
 
 export class Snapshots {
   readonly task = new SingleTask();
+  private readonly pieces = new Mutex();
 
   constructor(private readonly host: AgentHost) {}
 
@@ -76,11 +78,14 @@ export class Snapshots {
     });
   }
 
-  async receivePiece(piece: Piece | BinaryPiece): Promise<{ received: number }> {
-    const { uploadDir } = await this.store();
-    return this.task.run('receiving a snapshot', async () => ({
-      received: await receivePiece(this.host.files, uploadDir, piece, syncEveryBytes),
-    }));
+  /** Chunks that arrive together are written in order. */
+  receivePiece(piece: Piece | BinaryPiece): Promise<{ received: number }> {
+    return this.pieces.run(async () => {
+      const { uploadDir } = await this.store();
+      return this.task.run('receiving a snapshot', async () => ({
+        received: await receivePiece(this.host.files, uploadDir, piece, syncEveryBytes),
+      }));
+    });
   }
 
   async verify(

@@ -1,4 +1,4 @@
-/** Uploads a file in chunks, waiting for the agent to write each chunk to disk before sending the next. */
+/** Uploads a file in chunks. The agent acknowledges each chunk after writing it. */
 
 import { ignoreUnknownMethod, pieceBytesMax } from '@etcd-agent/protocol';
 import { runAgain } from '../../base/advice/retry.js';
@@ -13,6 +13,8 @@ const pieceMsMax = 60_000;
  * is modifying or deleting the file on the agent.
  */
 const standstillsMax = 3;
+/** Hides the round trip. Agents queue the chunks of a snapshot from level 11. */
+const chunksAheadMax = 3;
 
 /**
  * Uploads a snapshot or an etcd release to an agent, resuming any interrupted upload. Calls `onProgress` with the
@@ -34,16 +36,16 @@ export async function sendFile(
     what === 'install'
       ? await link.call('install.begin', { sha256, bytes, ...more })
       : (binary ?? (await link.call('snapshot.begin', { sha256, bytes })));
+  const isLarge = binary !== undefined && bytes - received > pieceBytesMax;
+  const ahead = isLarge && (await link.call('agent.level', {})).level >= 11 ? chunksAheadMax : 1;
+  const send: SendChunk = (offset, chunk) =>
+    binary === undefined
+      ? link.call(`${what}.piece`, { sha256, offset, data: chunk.toString('base64') }, pieceMsMax)
+      : link.call('snapshot.binaryPiece', { sha256, offset, attachment: chunk }, ahead * pieceMsMax);
   let standstills = 0;
   while (received < bytes) {
-    onProgress(received);
-    const chunk = await file.read(received, pieceBytesMax);
-    const position = { sha256, offset: received };
-    const answer =
-      binary === undefined
-        ? await link.call(`${what}.piece`, { ...position, data: chunk.toString('base64') }, pieceMsMax)
-        : await link.call('snapshot.binaryPiece', { ...position, attachment: chunk }, pieceMsMax);
-    standstills = answer.received > received ? 0 : standstills + 1;
+    const reached = await sendChunks(file, { from: received, ahead }, send, onProgress);
+    standstills = reached > received ? 0 : standstills + 1;
     if (standstills > standstillsMax) {
       throw new Failure({
         exit: 'failed',
@@ -52,9 +54,37 @@ export async function sendFile(
         next: runAgain,
       });
     }
-    received = answer.received;
+    received = reached;
   }
   onProgress(bytes);
+}
+
+type SendChunk = (offset: number, chunk: Buffer) => Promise<{ readonly received: number }>;
+
+/** Stops early if the agent reports an unexpected size. Returns the size that it reported last. */
+async function sendChunks(
+  file: LocalFile,
+  { from, ahead }: { readonly from: number; readonly ahead: number },
+  send: SendChunk,
+  onProgress: (received: number) => void,
+): Promise<number> {
+  const pending: ReturnType<SendChunk>[] = [];
+  let received = from;
+  for (
+    let offset = from, expected = from;
+    received === expected && received < file.bytes;
+    expected += pieceBytesMax
+  ) {
+    onProgress(received);
+    for (; offset < file.bytes && pending.length < ahead; offset += pieceBytesMax) {
+      const sending = send(offset, await file.read(offset, pieceBytesMax));
+      // The error is thrown when this chunk's turn comes.
+      sending.catch(() => {});
+      pending.push(sending);
+    }
+    ({ received } = await pending.shift()!);
+  }
+  return (await Promise.all(pending)).at(-1)?.received ?? received;
 }
 
 export interface LocalFile {
