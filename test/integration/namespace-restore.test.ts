@@ -33,6 +33,7 @@ beforeAll(async () => {
 test('a wrong name, point or option is rejected before any write', async () => {
   const { revision } = await shop.count();
   expectExit(await cluster.coordinator(['data', 'restore', '--crd', 'widgets']), 2, 'PLURAL.GROUP');
+  expectExit(await restore('--namespace', 'bank'), 2, 'one at a time');
   expectExit(await restore('--overwrite'), 2, 'keeps live objects');
   expectExit(await restore('--deleted', '2'), 1, 'found no deletion of namespace shop at revision 2');
   expectExit(await restore('--until', String(Number(revision) - 9)), 1, 'already terminating');
@@ -57,7 +58,11 @@ test('a killed restore can be repeated, and writes the original bytes', async ()
 });
 
 test('a deletion before the window is reported, and --from restores it', async () => {
+  await etcdctl(cluster, 'del', `${shop.prefix}item-0`);
   await shop.delete();
+  expect((await restore('--dry-run')).stdout).toMatch(
+    /more objects \(1\) were deleted just before.*\n.*also deleted earlier/,
+  );
   await shop.put('configmaps/default/slow', encodeObject('ConfigMap', 'slow'));
   await shop.put('configmaps/default/slow', encodeObject('ConfigMap', 'slow', new Date(1_700_000_000_000)));
   await cluster.must(['compact', '--yes']);

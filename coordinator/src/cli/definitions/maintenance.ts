@@ -128,10 +128,15 @@ export const maintenanceCommands = {
     options: {
       prefix: argument('[prefix]'),
       all: flag('--all', 'restore all keys instead of those under a prefix'),
-      namespace: text('--namespace <name>', 'restore a deleted Kubernetes namespace and its objects'),
-      crd: text(
+      namespace: parsed(
+        '--namespace <name>',
+        'restore a deleted Kubernetes namespace and its objects',
+        singleName,
+      ),
+      crd: parsed(
         '--crd <name>',
         'restore a deleted CustomResourceDefinition, its objects and their dependents',
+        singleName,
       ),
       until,
       deleted: parsed(
@@ -246,6 +251,11 @@ function changeCount(value: string): number {
   const count = wholeNumber(value);
   if (count < 1 || count > 1_000) throw new InvalidArgumentError('Expected a number from 1 to 1000.');
   return count;
+}
+
+function singleName(value: string, previous?: string): string {
+  if (previous !== undefined) throw new InvalidArgumentError('Restore one at a time.');
+  return value;
 }
 
 function revisionRange(value: string): { revision: string; lastRevision: string } {

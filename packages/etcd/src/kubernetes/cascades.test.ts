@@ -77,7 +77,7 @@ test('a cascade runs from the mark to the last dependent, wherever a compaction 
           presumedDependents: ['/registry/secrets/x/own'],
         },
       ],
-      absorbed: [8, 9, 10, 11, 13, 15],
+      absorbed: [8, 9, 10, 11, 13],
     });
 });
 
@@ -103,4 +103,20 @@ test('the cascade of a terminating namespace ends when the namespace is restored
 
 test('a namespace that is deleted directly in etcd has no cascade', () => {
   expect(analyze([['namespaces/x', intact], ['namespaces/x']]).absorbed).toEqual([]);
+});
+
+test('a cascade names the deletes immediately before it, and the previous deletion', () => {
+  const roles: Step[] = [
+    ['roles/x/a', intact],
+    ['roles/x/b', intact],
+    ['roles/x/a'],
+    ...pause,
+    ['roles/x/b'],
+  ];
+  const life: Step[] = [['namespaces/x', intact], ...roles, ['namespaces/x', marked], ['namespaces/x']];
+  expect(analyze([...life, ...life]).found[0]).toMatchObject({
+    revision: 21,
+    preceding: { objects: 1, revision: 20 },
+    previousRevision: 10,
+  });
 });

@@ -14,6 +14,10 @@ export interface Cascade {
   readonly directories: readonly string[] | undefined;
   /** Opaque objects that were deleted alongside a CRD's objects, and probably belonged to them. */
   readonly presumedDependents: readonly string[];
+  /** Contents that were deleted immediately before, as by `kubectl delete -f`, and the revision of the first. */
+  readonly preceding: { readonly objects: number; readonly revision: number };
+  /** The start of the previous deletion with this name, if the history that was read has one. */
+  readonly previousRevision: number | undefined;
 }
 
 /** Whether so much time passed between two revisions that their changes are unrelated. */
@@ -49,13 +53,14 @@ export class Cascades {
       );
       const members = new Set([origin, ...contents]);
       this.addDependents(origin, members);
-      if (targetAt(origin.path)!.kind === 'crd') this.addPresumedDependents(origin, members);
       this.members.set(origin, members);
       spans.push({ key, from, until: origin.endRevision, origin });
       // The API server releases a Service's address, and allocates it again after a restore.
       spans.push({ key: `${root}ipaddresses/`, from, until: origin.lastRevision, origin });
       for (const { path, revision, lastRevision } of [...members].slice(1 + contents.length))
         spans.push({ key: path.key, from: revision, until: lastRevision, origin });
+      // These have no span, because they may have been deleted on purpose.
+      if (targetAt(origin.path)!.kind === 'crd') this.addPresumedDependents(origin, members);
     }
     this.spans = indexBy(spans, ({ key }) => [key]);
   }
@@ -78,10 +83,26 @@ export class Cascades {
       isComplete: origin.isComplete,
       objects: new Set(members.map(({ path }) => path.key)).size,
       directories: this.removals.hasDropped ? undefined : [...directories],
+      preceding: this.preceding(origin),
+      previousRevision: this.removals.ofTargets.find(
+        ({ path, revision, isMarked }) =>
+          isMarked && path.key === origin.path.key && revision < origin.revision,
+      )?.revision,
       presumedDependents: members
         .filter((each) => each.uid === undefined && !contents.has(each))
         .map(({ path }) => path.key),
     };
+  }
+
+  private preceding(origin: Removal): Cascade['preceding'] {
+    const found = { objects: 0, revision: origin.revision };
+    for (const { revision, lastRevision, owners } of this.byContainer.get(origin.path.key) ?? []) {
+      if (revision >= origin.revision || owners.length > 0) continue;
+      if (revision < origin.createRevision || this.isApart(lastRevision, found.revision)) break;
+      found.objects += 1;
+      found.revision = Math.min(found.revision, revision);
+    }
+    return found;
   }
 
   /** A restore brings the UIDs back, so a dependent that was created or restored later is not a member. */

@@ -10,6 +10,8 @@ interface Verdict {
   readonly action: 'restore' | 'keep' | 'skip';
   readonly reason: string;
   readonly detail?: string;
+  readonly prerequisite?: Target;
+  readonly isRecreated?: boolean;
 }
 
 export interface Decision extends Verdict {
@@ -53,7 +55,12 @@ function verdictOn(object: SourceObject, facts: Facts): Verdict {
   if (isGenerated(object, facts)) return skip('its controller creates it again');
   const live = facts.live.get(key);
   if (live?.content && content && live.content.uid !== content.uid)
-    return { action: 'keep', reason: 'created again', detail: `UID ${live.content.uid}, was ${content.uid}` };
+    return {
+      action: 'keep',
+      reason: 'created again',
+      isRecreated: true,
+      detail: `UID ${live.content.uid}, was ${content.uid}`,
+    };
   if (live !== undefined && !(content && isTerminating(live)))
     return { action: 'keep', reason: content ? 'exists' : 'exists; its UID is unreadable' };
   if (isTerminating(object)) return skip('already terminating at that revision');
@@ -61,8 +68,7 @@ function verdictOn(object: SourceObject, facts: Facts): Verdict {
   if (resource === resources.volume) return skip('a restored volume could be reclaimed');
   const blocker = missingContainer(object, facts) ?? takenAddress(object, facts);
   if (blocker !== undefined) return blocker;
-  if (relation === 'presumed')
-    return { action: 'restore', reason: 'deleted at the same time; its owner is unreadable' };
+  if (relation === 'presumed') return { action: 'restore', reason: 'deleted at the same time' };
   return { action: 'restore', reason: live === undefined ? '' : 'terminating' };
 }
 
@@ -87,7 +93,8 @@ function missingContainer(object: SourceObject, { target, live }: Facts): Verdic
     const found = live.get(targetKey(container));
     const { kind, name } = container;
     if (found === undefined || isTerminating(found)) {
-      if (targetKey(container) !== targetKey(target)) return skip(`first restore --${kind} ${name}`);
+      if (targetKey(container) !== targetKey(target))
+        return { ...skip(`${kind} ${name} is missing`), prerequisite: container };
       continue;
     }
     const crd = found.content?.crd;

@@ -141,11 +141,11 @@ test.each([
 
 test('objects that were created again are kept, and their previous dependents are skipped', async () => {
   const live = { 'namespaces/shop': stored('Namespace/shop/2'), 'a.io/dbs/shop/db': stored('Db/db/2') };
-  const { order, of } = await plan(
+  const { order, of, hasRecreated } = await plan(
     { ...database, ...workload, 'configmaps/shop/c': stored('ConfigMap/c') },
     live,
   );
-  expect(order).toBe('c');
+  expect([order, hasRecreated]).toEqual(['c', true]);
   expect(of('db')).toMatchObject({ action: 'keep', detail: 'UID Db/db/2, was Db/db' });
   expect(of('rs')).toMatchObject({ action: 'skip', detail: 'deployment/web' });
 });
@@ -159,10 +159,8 @@ test('an owner outside the namespace is looked up', async () => {
 test('an object is skipped unless its CRD and its namespace can hold it', async () => {
   expect((await plan(database, crdOf('v2'))).of('db').reason).toBe('its CRD lacks version v1');
   expect((await plan(database, crdOf('v1', 'Cluster'))).of('db').reason).toBe('its CRD has another scope');
-  expect((await plan(database, {}, dbs)).of('db').reason).toBe('first restore --namespace shop');
-  expect((await plan({ 'b.io/xs/shop/x': stored('X/x') })).of('x').reason).toBe(
-    'first restore --crd xs.b.io',
-  );
+  expect((await plan(database, {}, dbs)).prerequisites).toEqual([shop]);
+  expect((await plan({ 'b.io/xs/shop/x': stored('X/x') })).of('x').reason).toBe('crd xs.b.io is missing');
 });
 
 test('an encryption key that no live value uses is a risk, and so is plaintext among encrypted values', async () => {
@@ -207,4 +205,14 @@ test('a repeated run writes only the rest', async () => {
 test('control characters in an object are escaped', async () => {
   const { objects } = await plan({ 'roles/shop/\x1b': stored('\x1b/r', { owners: ['\x1b/\x1b'] }) });
   expect(objects[1]).toMatchObject({ kind: '\\x1b', name: '\\x1b', detail: '\\x1b/\\x1b' });
+});
+
+test('in an existing namespace, unrelated objects do not count toward the transaction', async () => {
+  const source = {
+    ...database,
+    'roles/shop/r': stored('Role/r', { owners: ['Db/db'] }),
+    'jobs/shop/j': stored('Job/j'),
+    'configmaps/shop/c': stored('ConfigMap/c'),
+  };
+  expect((await plan(source, namespace)).order).toBe('c [db r] j');
 });

@@ -1,7 +1,7 @@
-/** Plans the restore of a Namespace or CRD, and describes what it cannot bring back. All text in the result is escaped. */
+/** Plans the restore of a Namespace or CRD, and describes what it cannot bring back. Its descriptions are escaped. */
 import { type Decision, decide, isRestored } from './decisions.js';
 import { indexBy } from './index-by.js';
-import { resources, type Target } from './layout.js';
+import { resources, type Target, targetKey } from './layout.js';
 import type { LiveState } from './live-state.js';
 import { isTerminating, kindText, printable } from './objects.js';
 import type { SourceObject } from './selection.js';
@@ -23,6 +23,10 @@ export interface RestorePlan extends WriteOrder {
   readonly objects: readonly PlannedObject[];
   /** Dangers to the rest of the cluster, which the operator must accept explicitly. */
   readonly risks: readonly string[];
+  /** The missing Namespaces and CRDs because of which objects are skipped. */
+  readonly prerequisites: readonly Target[];
+  /** Whether an object is kept that has a new UID. */
+  readonly hasRecreated: boolean;
 }
 
 export const stopControllersAdvice =
@@ -38,6 +42,7 @@ export function planRestore(
 ): RestorePlan {
   const decisions = decide(target, selected, live.objects);
   const restored = decisions.filter(isRestored).map(({ object }) => object);
+  const prerequisites = decisions.flatMap(({ prerequisite }) => prerequisite ?? []);
   const text = (value: string | undefined): string | null => (value ? printable(value) : null);
   return {
     ...orderWrites(target, decisions, fits),
@@ -51,6 +56,8 @@ export function planRestore(
       detail: text(decision.detail),
       warning: text(warningFor(decision, live)),
     })),
+    prerequisites: [...new Map(prerequisites.map((each) => [targetKey(each), each])).values()],
+    hasRecreated: decisions.some(({ isRecreated }) => isRecreated),
     risks: [...indexBy(restored, (object) => risksOf(object, live)).keys()].map((risk) => printable(risk)),
   };
 }
@@ -59,6 +66,8 @@ function warningFor(decision: Decision, state: LiveState): string | undefined {
   const { object, live } = decision;
   const claimWarning = volumeWarning(decision, state);
   if (claimWarning !== undefined || !isRestored(decision)) return claimWarning;
+  if (object.relation === 'presumed')
+    return 'the owner is unreadable; if the deletion was intended, repeat it afterward';
   if (object.resource === 'jobs') return 'a Job that had not finished runs again';
   if (object.resource === 'pods')
     return 'the containers start again on the same node, without their local data';

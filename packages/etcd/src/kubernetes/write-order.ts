@@ -52,13 +52,13 @@ export function orderWrites(
   const hazard = [
     isNamespaceLast &&
       origin[0]!.live &&
-      'the namespace is still terminating, so its objects would be deleted again',
+      'the namespace is still terminating; unless it is stuck, you can instead wait until it is gone',
     contents.some((each) => hasUnknownOwners(each) || !Number.isFinite(generationOf(each))) &&
       'some owners are missing, circular or unreadable, so the garbage collector could delete restored objects',
     byNamespace.some(
       ({ isAtomic, decisions }) =>
         isAtomic && (!fits(decisions) || decisions.some((each) => generationOf(each) > 1)),
-    ) && 'the dependents are too many or too deeply nested to return together with their owners',
+    ) && 'the owners and their possible dependents are too many or too deeply nested for one transaction',
   ].find((each) => typeof each === 'string');
 
   // Without a garbage collector, dependents go first, which also protects them from operators.
@@ -126,12 +126,26 @@ function generationGroups(
 
 /** An owner is in its dependent's namespace, unless it is cluster-scoped. */
 function namespaceGroups(decisions: readonly Decision[]): WriteGroup[] {
-  const uids = new Set(decisions.map(({ object }) => object.content?.uid));
   const isClusterWide = decisions.some(({ object }) => object.namespace === '');
-  return [...indexBy(decisions, ({ object }) => [isClusterWide ? '' : object.namespace]).values()].map(
-    (members) => ({
-      decisions: members,
-      isAtomic: members.some(({ object }) => object.content?.owners.some(({ uid }) => uids.has(uid)) ?? true),
-    }),
+  return [...indexBy(decisions, ({ object }) => [isClusterWide ? '' : object.namespace]).values()].flatMap(
+    familyGroups,
   );
+}
+
+/** Writes unrelated data first, then all owners and dependents at once, and then the other workloads. */
+function familyGroups(decisions: readonly Decision[]): WriteGroup[] {
+  const uids = new Set(decisions.map(({ object }) => object.content?.uid));
+  const ownersOf = ({ object }: Decision): string[] =>
+    object.content?.owners.map(({ uid }) => uid).filter((uid) => uids.has(uid)) ?? [];
+  const owners = new Set(decisions.flatMap(ownersOf));
+  const hasOpaque = uids.has(undefined);
+  const stages = indexBy(decisions, (each) => {
+    const { content, resource } = each.object;
+    if (content === undefined || owners.has(content.uid) || ownersOf(each).length > 0) return ['family'];
+    if (firstResources.includes(resource)) return ['data'];
+    return [hasOpaque ? 'family' : 'workloads'];
+  });
+  return ['data', 'family', 'workloads']
+    .filter((stage) => stages.has(stage))
+    .map((stage) => ({ decisions: stages.get(stage)!, isAtomic: stage === 'family' }));
 }

@@ -93,6 +93,8 @@ const escaped = z.string().regex(/^\P{Cc}*$/u);
 const cascadeSchema = z.strictObject({
   target: z.strictObject({ root: z.string(), kind: z.enum(['namespace', 'crd']), name: z.string() }),
   isComplete: z.boolean(),
+  preceding: z.strictObject({ objects: count, revision: count }),
+  previousRevision: count.optional(),
   directories: z.array(z.string()).optional(),
   presumedDependents: z.array(z.string()).optional(),
 });

@@ -110,11 +110,14 @@ export function undoCommand({ undo, ...change }: Omit<ListedChange, 'at' | 'aban
   return `${restoreCommand(change.key)} ${from}--deleted ${revisionsText(change)}`;
 }
 
-/** Prefers the current history, then the largest deletes, and among equals the newest. */
+/** Prefers the current history, then the newest cascade, then the largest deletes, and among equals the newest. */
 function undoNotes(changes: readonly ListedChange[]): string[] {
+  const newestCascade = changes.findLast(({ cascade }) => cascade)?.cascade;
+  const rankOf = ({ cascade, keys }: ListedChange): number =>
+    cascade && cascade === newestCascade ? Number.MAX_SAFE_INTEGER : keys;
   const deletes = changes
     .flatMap((change) => (change.undo.kind === 'restore' ? [{ ...change, keys: change.undo.keys }] : []))
-    .sort((a, b) => Number(b.abandoned) - Number(a.abandoned) || a.keys - b.keys);
+    .sort((a, b) => Number(b.abandoned) - Number(a.abandoned) || rankOf(a) - rankOf(b));
   const notes = deletes
     .slice(-undoCommandsMax)
     .map(
@@ -157,7 +160,11 @@ function olderNotes(
     const until =
       oldest.lastRevision === changes.at(-1)!.lastRevision ? oldest.revision - 1 : oldest.lastRevision;
     if (snapshot !== undefined) pinOption('--from', snapshot);
-    return [`for older changes: ${sameCommandWithOption('--until', String(until))}`];
+    const isCut = changes.length > 1 && until < oldest.revision;
+    return [
+      ...(isCut ? [`revision ${oldest.revision} may have more changes; a higher --limit lists them`] : []),
+      `for older changes: ${sameCommandWithOption('--until', String(until))}`,
+    ];
   }
   if (historyAfter === null) return [];
   const { revision, at } = historyAfter;

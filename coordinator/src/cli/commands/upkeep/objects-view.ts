@@ -1,4 +1,5 @@
 /** Shows the plan and the result of restoring a Namespace or CRD. Values are never printed. */
+
 import { kubernetes } from '@etcd-agent/etcd';
 import { sameCommand, withoutDryRun } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
@@ -9,6 +10,7 @@ import { untilText } from '../../../operations/backup/history/point-in-time.js';
 import type { Outcome } from '../../../operations/runner/change.js';
 import type { KeysRestored } from '../../../operations/upkeep/keys/restore-prefix.js';
 import { sourceText } from '../../../operations/upkeep/keys/restore-request.js';
+import { objectsCommand } from '../../../operations/upkeep/objects/find-deletion.js';
 import type { Selection } from '../../../operations/upkeep/objects/read-objects.js';
 import { table } from '../../output/table.js';
 
@@ -50,7 +52,7 @@ export function objectPlanText(selection: Selection, plan: Plan, listsAll: boole
     groupBy((object) => object[field]).map(
       (group) => `${group[0]!.kind} ${namesOf(group)}: ${group[0]![field]}`,
     );
-  const warnings = [...linesOf('warning'), ...plan.risks];
+  const warnings = [...linesOf('warning'), ...plan.risks, ...historyWarnings(selection)];
   if (plan.hazard !== undefined) warnings.push(`the controller manager must be stopped: ${plan.hazard}`);
   const moment = deletion
     ? `, just before its deletion${deletion.at ? ` at ${localTimeText(deletion.at)}` : ''}`
@@ -72,7 +74,11 @@ export function objectsView(
   const { plan, notes, steps } = outcome;
   if (outcome.kind === 'done') return restoredView(selection, plan, outcome.result);
   if (outcome.kind !== 'planned')
-    return { document: documentOf(selection, plan, 'nothing'), table: 'there is nothing to restore', notes };
+    return {
+      document: documentOf(selection, plan, 'nothing'),
+      table: 'there is nothing to restore',
+      notes: [...notes, ...remainderNotes(plan)],
+    };
   const next = plan.hazard
     ? `${kubernetes.stopControllersAdvice}\nthen: ${withoutDryRun()}`
     : withoutDryRun();
@@ -91,7 +97,7 @@ function restoredView(selection: Selection, plan: Plan, { interrupted, ...tally 
     return {
       document: { ...documentOf(selection, plan, 'restored'), ...tally },
       table: `${restored} object${restored === 1 ? '' : 's'} restored in ${seconds.toFixed(1)} s; ${countOf('keep')} kept, ${countOf('skip')} skipped`,
-      notes: plan.hazard ? [nextStep(kubernetes.startControllersAdvice)] : [],
+      notes: [...remainderNotes(plan), ...(plan.hazard ? [nextStep(kubernetes.startControllersAdvice)] : [])],
     };
   const outcome = interrupted ? 'interrupted' : 'incomplete';
   const first = tooLarge > 0 ? `raise etcd.maxRequestBytes in the topology, then: ${applyCommand()}; ` : '';
@@ -106,6 +112,37 @@ function restoredView(selection: Selection, plan: Plan, { interrupted, ...tally 
       nextStep(`${first}${sameCommand()}   # restores the remaining objects`),
     ],
   };
+}
+
+function historyWarnings({ target, deletion }: Selection): string[] {
+  if (deletion === undefined) return [];
+  const { preceding, previousRevision } = deletion;
+  const warnings: string[] = [];
+  if (preceding.objects > 0)
+    warnings.push(
+      `more objects (${preceding.objects}) were deleted just before the ${target.kind}; to include them: ${objectsCommand(target)} --until ${preceding.revision - 1}`,
+    );
+  if (previousRevision !== undefined)
+    warnings.push(
+      `this ${target.kind} was also deleted earlier; to undo that instead: ${objectsCommand(target)} --deleted ${previousRevision}`,
+    );
+  return warnings;
+}
+
+function remainderNotes({ prerequisites, hasRecreated }: Plan): string[] {
+  const notes: string[] = [];
+  if (hasRecreated)
+    notes.push(`to replace an object that was created again, delete it, and then run: ${sameCommand()}`);
+  if (prerequisites.length > 0)
+    notes.push(
+      nextStep(
+        [
+          ...prerequisites.map(objectsCommand),
+          `then: ${sameCommand()}   # restores the skipped objects`,
+        ].join('\n'),
+      ),
+    );
+  return notes;
 }
 
 function documentOf(
@@ -123,6 +160,7 @@ function documentOf(
     deleted: deleted ?? null,
     objects,
     risks,
+    warnings: historyWarnings(selection),
     stopControllers: hazard ?? null,
   };
 }

@@ -80,7 +80,7 @@ export async function findDeletion(
       : `found no deletion of ${kind} ${name}${revision === null ? '' : ` at revision ${revision}`}`,
     where: [start ? `the available history begins after ${start}` : 'the whole history was searched'],
     ...(!found && {
-      cause: `the name is misspelled, ${start ? 'the deletion is older, ' : ''}or the ${kind} object is encrypted or was deleted directly in etcd`,
+      cause: `the name ${revision === null ? '' : 'or revision '}is wrong, it was not deleted, ${start ? 'the deletion is older, ' : ''}or the ${kind} object is encrypted or was deleted directly in etcd`,
     }),
     next: [
       `${coordinator()} data log ${shellWord(escapedKey(kubernetes.directoryOf(key)))}   # lists the recent deletions`,

@@ -48,8 +48,8 @@ export class RestoreObjectsChange implements Change<Plan, Plan, KeysRestored> {
     if (!this.isShown) this.show?.(plan);
     this.isShown = true;
     if (plan.hazard === undefined || this.show === undefined) return plan;
-    await progress.phase('Check that the controller manager is stopped', () =>
-      this.requireIdleLease(plan.hazard!),
+    await progress.phase('Check that the controller manager is stopped', (report) =>
+      this.requireIdleLease(plan.hazard!, report),
     );
     return plan;
   }
@@ -125,10 +125,11 @@ export class RestoreObjectsChange implements Change<Plan, Plan, KeysRestored> {
   }
 
   /** Watches the Lease for its duration, which does not depend on any host's clock. */
-  private async requireIdleLease(hazard: string): Promise<void> {
+  private async requireIdleLease(hazard: string, { note }: PhaseReport): Promise<void> {
     const read = () => kubernetes.readControllerLease(this.reader, this.selection.target.root);
     const first = await read();
     if (first === undefined || first.modRevision === this.idleLeaseRevision) return;
+    note(`watching its Lease for ${first.durationMs / 1_000} s`);
     for (let waitedMs = 0; waitedMs < first.durationMs; waitedMs += leasePollMs) {
       await systemClock.sleep(leasePollMs);
       if ((await read())?.modRevision !== first.modRevision)

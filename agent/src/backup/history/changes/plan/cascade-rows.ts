@@ -9,7 +9,7 @@ const listBytesMax = 400 * 1024;
 
 /** @param isDetailed whether to add the lists that a restore uses */
 export function describeCascade(cascade: kubernetes.Cascade, isDetailed: boolean): Change {
-  const { target, revision, lastRevision, objects, isComplete } = cascade;
+  const { target, revision, lastRevision, objects, isComplete, preceding, previousRevision } = cascade;
   const bounded = (list: readonly string[] | undefined): string[] | undefined =>
     isDetailed && list && Buffer.byteLength(JSON.stringify(list)) <= listBytesMax ? [...list] : undefined;
   return {
@@ -24,6 +24,8 @@ export function describeCascade(cascade: kubernetes.Cascade, isDetailed: boolean
     cascade: {
       target,
       isComplete,
+      preceding,
+      previousRevision,
       directories: bounded(cascade.directories),
       presumedDependents: bounded(cascade.presumedDependents),
     },
