@@ -37,6 +37,8 @@ export type DataDirRequest = Omit<RestoreRequest, 'file' | 'checksum'>;
 export class Snapshots {
   readonly task = new SingleTask();
   private readonly pieces = new Mutex();
+  /** The directory that a restore is writing. */
+  private restoring: string | undefined;
 
   constructor(private readonly host: AgentHost) {}
 
@@ -61,6 +63,8 @@ export class Snapshots {
     const { uploadDir, testRestoreDir } = await this.store();
     // The task can delete a file while it is being measured.
     const measure = (path: string) => this.host.files.usedBytes(path).catch(() => 0);
+    if (this.restoring !== undefined)
+      return { task: 'restoring a snapshot', writtenBytes: await measure(this.restoring) };
     return {
       task: this.task.current ?? null,
       writtenBytes: (await measure(uploadDir)) + (await measure(testRestoreDir)),
@@ -156,7 +160,12 @@ export class Snapshots {
     const snapshot = await this.require(store, sha256);
     const file = store.pathOf(snapshot);
     await store.verify(file, sha256);
-    await restoreSnapshot(this.host, { ...order, file, checksum: snapshot.seal });
+    this.restoring = `${order.dataDir}.part`;
+    try {
+      await restoreSnapshot(this.host, { ...order, file, checksum: snapshot.seal });
+    } finally {
+      this.restoring = undefined;
+    }
   }
 
   /** Takes and verifies a scheduled snapshot; see `takeScheduledSnapshot`. */

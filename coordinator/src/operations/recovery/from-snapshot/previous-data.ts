@@ -46,7 +46,7 @@ export async function preparePreviousData(
   let isOptional = !needsSnapshot;
   try {
     return await progress.phase(`Take a snapshot of the pre-restore data on ${source}`, (report) =>
-      withQuarantineSnapshot(cluster.state, linksOf(reached, [source])[0]!, of, async (original) => {
+      withQuarantineSnapshot(cluster.state, linksOf(reached, [source])[0]!, of, report, async (original) => {
         isOptional = false;
         const { locks, edited } = await reviewLocks(cluster, original, exact);
         if (!needsSnapshot && edited === undefined) return { locks };

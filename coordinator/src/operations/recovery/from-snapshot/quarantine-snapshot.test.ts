@@ -41,8 +41,8 @@ it('snapshots left by interrupted undo runs are deleted from the state directory
   const before = await cluster.state.names();
   for (const end of ['', '.part']) await cluster.state.write('x', `undo-${randomUUID()}.snapshot.db${end}`);
   const link = fakeLink(cluster.nodeAddresses[0]!, {});
-  await expect(withQuarantineSnapshot(cluster.state, link, randomUUID(), async () => {})).rejects.toThrow(
-    'snapshot.ofOperation',
-  );
+  await expect(
+    withQuarantineSnapshot(cluster.state, link, randomUUID(), {} as never, async () => {}),
+  ).rejects.toThrow('snapshot.ofOperation');
   expect(await cluster.state.names()).toEqual(before);
 });

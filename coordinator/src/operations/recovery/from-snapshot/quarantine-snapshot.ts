@@ -10,6 +10,7 @@ import { runOnAllAgents } from '../../../cluster/link/connect.js';
 import { nodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { checksumMismatch, snapshotChunks } from '../../../cluster/link/fetch-file.js';
+import { followTask } from '../../../cluster/link/follow-task.js';
 import { waitingWhileBusy } from '../../../cluster/link/wait-while-busy.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
@@ -22,6 +23,7 @@ export async function withQuarantineSnapshot<T>(
   state: StateDir,
   link: NodeLink,
   operation: string,
+  report: PhaseReport,
   use: (file: RestorableFile) => Promise<T>,
 ): Promise<T> {
   // Interrupted runs of earlier releases left files as large as the database.
@@ -29,11 +31,12 @@ export async function withQuarantineSnapshot<T>(
     if (/^\.?undo-.+\.snapshot\.db/.test(name)) await state.remove(name);
   const file = await localDisk.createUnnamedFile(state.path);
   try {
-    const { sha256 } = await waitingWhileBusy(link).call(
+    const taking = waitingWhileBusy(link).call(
       'snapshot.ofOperation',
       { operation },
       limits.dataRequestMsMax,
     );
+    const { sha256 } = await followTask(link, report, taking);
     for await (const chunk of snapshotChunks(link, sha256)) await file.append(chunk);
     const downloaded = await readRestorable(file.path);
     if (downloaded.sha256 !== sha256) throw checksumMismatch(link, sha256);
@@ -70,7 +73,7 @@ export async function distributeLatestSnapshot(
   for (const { link } of logs.filter((_, skipped) => logs.length - skipped >= quorum)) {
     report.note(`from ${link.nodeAddress.name}`);
     try {
-      return await withQuarantineSnapshot(state, link, operation, async (file) => {
+      return await withQuarantineSnapshot(state, link, operation, report, async (file) => {
         await sendAndTest(file, links, report);
         return file;
       });

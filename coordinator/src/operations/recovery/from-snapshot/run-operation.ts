@@ -8,7 +8,7 @@ import { type ClusterOperation, Fault, ignoreUnknownMethod, limits } from '@etcd
 import { coordinator, storedCommand } from '../../../base/advice/coordinator.js';
 import type { Remedy } from '../../../base/failure.js';
 import { Failure } from '../../../base/failure.js';
-import type { Progress } from '../../../base/progress.js';
+import type { PhaseReport, Progress } from '../../../base/progress.js';
 import type { FailedAgent } from '../../../cluster/agents/ask-agents.js';
 import type { AuthDrift } from '../../../cluster/auth/auth-drift.js';
 import { authDrift } from '../../../cluster/auth/auth-drift.js';
@@ -16,6 +16,7 @@ import { ensureLogin } from '../../../cluster/auth/etcd-login.js';
 import { combineNodeFailures, type Reached, runOnAllAgents } from '../../../cluster/link/connect.js';
 import { nodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
+import { followTask } from '../../../cluster/link/follow-task.js';
 import { enrolledNodes } from '../../../cluster/link/node-records.js';
 import { dispensableNodes } from '../../../cluster/members/plan/operation-quorum.js';
 import type { ClusterView } from '../../../cluster/members/probe-members.js';
@@ -101,8 +102,11 @@ export async function runOperation(
   const unhealthyMax = context.isResumed === true ? dispensableNodes(record) - absent : 0;
   const phase = <T>(title: string, run: Parameters<typeof progress.phase<T>>[1]) =>
     audited.step(title, () => progress.phase(title, run));
-  const all = (title: string, act: (link: NodeLink) => Promise<unknown>, on: readonly NodeLink[] = links) =>
-    phase(title, () => goingOn(runOnAllAgents(on, act)));
+  const all = (
+    title: string,
+    act: (link: NodeLink, report: PhaseReport) => Promise<unknown>,
+    on: readonly NodeLink[] = links,
+  ) => phase(title, (report) => goingOn(runOnAllAgents(on, (link) => act(link, report))));
   const id = { operation: operation.id };
   const goingOn = <T>(step: Promise<T>) =>
     step.catch((error: unknown) => {
@@ -129,8 +133,10 @@ export async function runOperation(
       // An address change has no snapshot yet, and another etcd version brings its own restore tool. A recovery stops
       // the members at once, because they could regain quorum and accept writes that its snapshot lacks.
       if (readdressing === undefined && switchTo === undefined && operation.command !== recoverCommand)
-        await all('Prepare the restored data on every node', (link) =>
-          ignoreUnknownMethod(link.call('operation.stage', id, limits.dataRequestMsMax)),
+        await all('Prepare the restored data on every node', (link, report) =>
+          ignoreUnknownMethod(
+            followTask(link, report, link.call('operation.stage', id, limits.dataRequestMsMax)),
+          ),
         );
       await all('Stop etcd and move its data aside', (link) =>
         link.call('operation.quarantine', id, stepMsMax),
@@ -144,8 +150,8 @@ export async function runOperation(
           await announce({ ...record, readdressing: undefined, underWay: { ...operation, snapshot } });
         });
       if (switchTo !== undefined) await switchEtcd(switchTo);
-      await all('Restore the snapshot on every node', (link) =>
-        link.call('operation.place', id, limits.dataRequestMsMax),
+      await all('Restore the snapshot on every node', (link, report) =>
+        followTask(link, report, link.call('operation.place', id, limits.dataRequestMsMax)),
       );
       dataNodes.push(...links);
       break;
