@@ -2,7 +2,7 @@
 
 import { kubernetes } from '@etcd-agent/etcd';
 import { sameCommand, withoutDryRun } from '../../../base/advice/coordinator.js';
-import { nextStep } from '../../../base/advice/next-step.js';
+import { type NextStep, nextStep } from '../../../base/advice/next-step.js';
 import { applyCommand } from '../../../base/advice/route.js';
 import { localTimeText } from '../../../base/moments.js';
 import type { View } from '../../../base/view.js';
@@ -129,8 +129,8 @@ function historyWarnings({ target, deletion }: Selection): string[] {
   return warnings;
 }
 
-function remainderNotes({ prerequisites, hasRecreated }: Plan): string[] {
-  const notes: string[] = [];
+function remainderNotes({ prerequisites, hasRecreated }: Plan): (string | NextStep)[] {
+  const notes: (string | NextStep)[] = [];
   if (hasRecreated)
     notes.push(`to replace an object that was created again, delete it, and then run: ${sameCommand()}`);
   if (prerequisites.length > 0)
