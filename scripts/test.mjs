@@ -14,7 +14,7 @@ await runScript(async () => {
   const chosen = process.argv.slice(2);
   if (chosen.length === 0)
     console.log(
-      'Running the linters, unit tests, simulated clusters and a real cluster: about 4 minutes on two cores.',
+      'Running the linters, unit tests, simulated clusters and a real cluster: about 6 minutes on two cores.',
     );
   const { etcd, missing } = await prepare({ forTests: true, etcds });
   const env = { ...process.env, ETCD_BIN: etcd, ETCD_AGENT_TEST_SUITES: etcds.join() };

@@ -40,7 +40,12 @@ export const identity = 'identity';
 
 export function readObject(path: ObjectPath, value: Uint8Array): KubernetesObject {
   const content = readContent(value, path.resource);
-  return { content, encryptionKey: content ? identity : encryptionKeyOf(value), bytes: value.length, ...path };
+  return {
+    content,
+    encryptionKey: content ? identity : encryptionKeyOf(value),
+    bytes: value.length,
+    ...path,
+  };
 }
 
 /** Returns `PROVIDER:VERSION:NAME`, or `identity`. */

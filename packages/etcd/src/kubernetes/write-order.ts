@@ -10,7 +10,7 @@ import { type Decision, isRestored } from './decisions.js';
 import { indexBy } from './index-by.js';
 import { resources, type Target, targetKey } from './layout.js';
 
-export interface WriteGroup {
+interface WriteGroup {
   readonly decisions: readonly Decision[];
   readonly isAtomic?: boolean;
   /** Whether Kubernetes needs time to notice the previous group. */
