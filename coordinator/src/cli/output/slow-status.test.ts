@@ -1,9 +1,8 @@
 import type { HealStatus, MemberLatency } from '@etcd-agent/protocol';
 import { expect, test } from 'vitest';
 import { clusterStatus } from '../../cluster/status/cluster-status.js';
-import type { StatusFacts } from '../../cluster/status/gather.js';
 import { healStatusOf, latencyOf } from '../../testing/healing.js';
-import { nodeAddresses } from '../../testing/situations.js';
+import { statusFactsOf } from '../../testing/status-facts.js';
 import { statusDocument, statusNotes, statusPage } from './status.js';
 
 /** The status of three healthy members. The agents of the omitted nodes are too old to report latency. */
@@ -12,26 +11,11 @@ function statusWith(
   unwanted: readonly string[] = [],
   healing: readonly HealStatus[] = [],
 ) {
-  const nodes = nodeAddresses(3);
-  const wanted = nodes.filter(({ name }) => !unwanted.includes(name));
-  return clusterStatus({
-    cluster: { topology: { name: 'test', pki: {}, etcd: {} }, nodeAddresses: nodes },
-    record: { clusterId: 'c', unwanted },
-    wanted,
-    observed: { endpoints: wanted.map(({ name }) => ({ name, health: { kind: 'healthy' } })) },
-    agents: {
-      rows: nodes.map(({ name }) => ({
-        name,
-        address: '',
-        connected: true,
-        state: '',
-        pendingRestart: null,
-      })),
-      latency: Object.entries(latency).map(([node, each]) => ({ node, ...each })),
-      ...{ waiting: [], healing, certificates: [], hashed: [], views: [], rewrittenFiles: [] },
-    },
-    ...{ certificates: [], knownCas: [], at: new Date() },
-  } as unknown as StatusFacts);
+  const report = (node: string) => ({
+    latency: latency[node],
+    healing: healing.find((each) => each.node === node),
+  });
+  return clusterStatus(statusFactsOf({ removed: unwanted, report }));
 }
 
 test('a slow member degrades the cluster, and is named with the cause and the figure', () => {
@@ -42,7 +26,7 @@ test('a slow member degrades the cluster, and is named with the cause and the fi
     /3 of 3 voters healthy.*; n1 is slow \(disk\): a WAL sync takes 302 ms$/,
   );
   expect(page).toMatch(/^n1 .* slow /m);
-  expect(statusNotes(status, []).join()).toContain('coordinator explain n1');
+  expect(statusNotes(status).join()).toContain('coordinator explain n1');
   expect(statusDocument(status)).toMatchObject({
     members: [{ health: 'healthy' }, { health: 'healthy' }, { health: 'healthy' }],
     slowMembers: [{ node: 'n1', cause: 'disk', latencyMs: 302 }],

@@ -98,7 +98,7 @@ function liveNodes({ facts, found }: StatusReport, quotas: LiveFacts['quotas']):
     const status = facts.observed?.endpoints.find((each) => each.name === name)?.status;
     const pending = agent?.pendingRestart ?? null;
     const silence = agent === undefined ? 'not in the topology' : 'the agent is not responding';
-    const healing = facts.agents.healing.find(({ node }) => node === name);
+    const healing = facts.agents.reports.find(({ node }) => node === name)?.healing;
     return {
       name,
       address: agent?.address ?? null,

@@ -42,17 +42,15 @@ export async function statusReport(cluster: Cluster): Promise<StatusReport> {
       ...(await keyPermissionWarnings(cluster.state)),
       ...(isLost && !isRebuilding ? [`the cluster is being rebuilt; ${refusals.undoRebuild().next}`] : []),
       ...noSpaceNotesIfStale(found, cluster),
-      ...(isRebuilding
-        ? [withNextStep('the cluster is being rebuilt', restore.next)]
-        : statusNotes(found, facts.agents.notes)),
+      ...(isRebuilding ? [withNextStep('the cluster is being rebuilt', restore.next)] : statusNotes(found)),
       ...(backup === undefined ? [] : stateBackupNotes(backup)),
     ],
   };
 }
 
 /** A stale state directory hides all other advice, but the NOSPACE remedy works without a refresh and comes first. */
-function noSpaceNotesIfStale({ stale, alarms }: ClusterStatus, { topology }: Cluster): readonly Note[] {
-  if (stale === undefined || !alarms.some(({ type }) => type === 'NOSPACE')) return [];
+function noSpaceNotesIfStale({ facts, alarms }: ClusterStatus, { topology }: Cluster): readonly Note[] {
+  if (facts.stale === undefined || !alarms.some(({ type }) => type === 'NOSPACE')) return [];
   const evidence = { automatic: topology.maintenance !== undefined };
   const next = stepsOf(adviceOn('noSpace', { node: 'NODE', evidence }));
   return ['a NOSPACE alarm is active, so etcd is rejecting writes', ...next.map(nextStep)];

@@ -49,6 +49,14 @@ export function refuseDuringRestore(record: Pick<ClusterRecord, 'underWay' | 'un
   });
 }
 
+/**
+ * Whether a restore is being undone, either by moving the pre-restore data back or by restoring a snapshot of that
+ * data.
+ */
+export function isUndoing({ underWay, undoes }: Pick<ClusterRecord, 'underWay' | 'undoes'>): boolean {
+  return underWay?.kind === 'undo' || (underWay !== undefined && undoes !== undefined);
+}
+
 /** Returns the nodes in the topology, excluding those that an operator has removed. */
 export function wantedNodes(
   nodeAddresses: readonly NodeAddress[],

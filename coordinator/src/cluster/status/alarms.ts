@@ -1,7 +1,7 @@
 /** Pure functions that report active etcd alarms, which block writes even when all members are up. */
 import { featuresOf, memberIdFromUint64, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { Waiting } from '@etcd-agent/protocol';
-import { type Note, nextStep } from '../../base/advice/next-step.js';
+import { type NextStep, nextStep } from '../../base/advice/next-step.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { EndpointView } from '../members/probe-members.js';
 import type { MemberRow } from './members.js';
@@ -61,7 +61,7 @@ export function alarmRows(
 }
 
 /** Returns one line of advice per alarm type. */
-export function alarmNotes(alarms: readonly AlarmRow[]): Note[] {
+export function alarmNotes(alarms: readonly AlarmRow[]): NextStep[] {
   return [...new Set(alarms.map(({ type }) => type))].map((type) =>
     nextStep(refusals.alarmOf({ type }).next),
   );

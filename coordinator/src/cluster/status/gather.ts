@@ -1,20 +1,7 @@
 /** Collects raw status data about the members, agents and certificates without interpreting it. */
 
 import { certificateSha256, splitCertificates } from '@etcd-agent/pki';
-import type {
-  ArchiveStatus,
-  HealStatus,
-  MemberLatency,
-  MemberSpec,
-  NodeObservation,
-  PeerView,
-  PendingRestart,
-  RewrittenFile,
-  Waiting,
-} from '@etcd-agent/protocol';
-import { adviceOnWait } from '../../base/advice/advice.js';
-import { distinctNotes, NextStep } from '../../base/advice/next-step.js';
-import { readAdoptedPki } from '../../store/ca/adopted.js';
+import type { MemberSpec } from '@etcd-agent/protocol';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { type CertificateRow, rowOf } from '../../store/ca/ledger/certificate-row.js';
 import { clientRows } from '../../store/ca/ledger/issued.js';
@@ -24,46 +11,22 @@ import { isOwnCa } from '../../store/ca/own-ca.js';
 import { readRotation } from '../../store/ca/rotation-record.js';
 import type { ClusterRecord, RotationRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { reachAgents, withAgents } from '../agents/ask-agents.js';
+import { withAgents } from '../agents/ask-agents.js';
 import { withPeerErrors } from '../agents/peer-tls.js';
 import { type AuthDrift, authDrift } from '../auth/auth-drift.js';
-import { nodeFailure } from '../link/dial-error.js';
-import { OutdatedCa } from '../link/missed-rotation.js';
 import { findMemberEntry } from '../members/plan/member-states.js';
 import { type ClusterView, viewCluster } from '../members/probe-members.js';
 import { wantedNodes } from '../record/finished-record.js';
 import { type Cluster, readClusterRecord } from '../record/open-cluster.js';
-import type { DiskBudgetRow } from './backups/disk-budgets.js';
-import { agentUploads, scheduleHistory, uploadFacts } from './backups/gather-uploads.js';
+import { scheduleHistory, uploadFacts } from './backups/gather-uploads.js';
 import type { ScheduleHistory } from './backups/scheduled-snapshots.js';
-import type { AgentUploads, UploadFacts } from './backups/uploaded-snapshots.js';
-import { askLatency, type LatencyRow } from './latency.js';
-import { caKeyFilesOn, markAdopted } from './security/adopted-certificates.js';
+import type { UploadFacts } from './backups/uploaded-snapshots.js';
+import { type AgentsView, viewAgents } from './gather-agents.js';
 import type { HardeningFacts } from './security/hardening.js';
 import type { HashedCertificate } from './security/trust.js';
 import { v2Usage } from './security/v2-usage.js';
-import type { UnfinishedChange } from './unfinished-change.js';
-import { unfinishedChange } from './unfinished-change.js';
-import {
-  type AgentWebhook,
-  agentWebhook,
-  type WebhookDeliveries,
-  webhookDeliveries,
-} from './webhook-deliveries.js';
-
-export interface AgentRow {
-  readonly name: string;
-  readonly address: string;
-  readonly connected: boolean;
-  /** The etcd-agent version; null if the agent was not reached. */
-  readonly version: string | null;
-  /** The etcd service state, or the reason the agent is unreachable. */
-  readonly state: string;
-  /** Changes that take effect when etcd next restarts, or null if unknown. */
-  readonly pendingRestart: PendingRestart | null;
-}
-
-export type RewrittenFileRow = { readonly node: string } & RewrittenFile;
+import { type UnfinishedChange, unfinishedChange } from './unfinished-change.js';
+import { type WebhookDeliveries, webhookDeliveries } from './webhook-deliveries.js';
 
 /** The input to `clusterStatus`. */
 export interface StatusFacts {
@@ -111,6 +74,9 @@ export async function gatherStatus(cluster: Cluster): Promise<StatusFacts> {
     ],
   );
   const recent = <T>(key: string, read: () => Promise<T>) => cluster.session?.recent(key, read) ?? read();
+  const views = agents.reports.flatMap((report) => report.view ?? []);
+  const uploads = agents.reports.flatMap((report) => report.uploads ?? []);
+  const webhooks = agents.reports.flatMap((report) => report.webhook ?? []);
   const facts = {
     cluster,
     record,
@@ -118,12 +84,12 @@ export async function gatherStatus(cluster: Cluster): Promise<StatusFacts> {
     observed: observed && (await checkPeerPorts(cluster, observed, agents)),
     agents,
     authDrift: await recent('auth', () => authDrift(cluster, record)),
-    scheduleHistory: await recent(`schedule ${agents.views.map(({ node }) => node).join()}`, () =>
-      scheduleHistory(cluster, record, agents.views),
+    scheduleHistory: await recent(`schedule ${views.map(({ node }) => node).join()}`, () =>
+      scheduleHistory(cluster, record, views),
     ),
     v2: agents.adopted && (await recent('v2', () => v2Usage(cluster, observed))),
-    uploads: await uploadFacts(cluster, record, agents.uploads ?? [], agents.views),
-    webhook: record && (await webhookDeliveries(cluster, wanted, agents.webhooks ?? [])),
+    uploads: await uploadFacts(cluster, record, uploads, views),
+    webhook: record && (await webhookDeliveries(cluster, wanted, webhooks)),
     at: new Date(),
     rotation,
     certificates,
@@ -187,162 +153,6 @@ async function viewMembers(cluster: Cluster, wanted: readonly NodeAddress[]): Pr
   if (left.length === 0) return seen;
   const { endpoints } = await viewCluster(left, credentials, undefined, { connect, watchesCommits: false });
   return { ...seen, endpoints: [...seen.endpoints, ...endpoints] };
-}
-
-interface AgentsView {
-  readonly rows: AgentRow[];
-  /** Each reachable agent's view of its peers. */
-  readonly views: PeerView[];
-  readonly certificates: CertificateRow[];
-  /** The entries of `certificates`, each with its SHA-256 fingerprint. */
-  readonly hashed: HashedCertificate[];
-  readonly caOutdated: boolean;
-  readonly uploads?: readonly AgentUploads[];
-  /** By node. Undefined without `snapshots.continuous`. */
-  readonly archives?: ReadonlyMap<string, ArchiveStatus> | undefined;
-  readonly diskBudgets?: readonly DiskBudgetRow[];
-  readonly webhooks?: readonly AgentWebhook[];
-  readonly adopted?: HardeningFacts['adopted'];
-  readonly caKeyFiles?: HardeningFacts['caKeyFiles'];
-  /** The reasons that reachable agents give for postponing self-healing. */
-  readonly waiting: Waiting[];
-  /** Each agent's self-healing status, including anything that is blocking a repair. */
-  readonly healing: readonly HealStatus[];
-  /** Older agents do not report it. */
-  readonly latency?: readonly LatencyRow[];
-  /** The managed files that another program has changed. Older agents do not report them. */
-  readonly rewrittenFiles: readonly RewrittenFileRow[];
-  readonly notes: NextStep[];
-  /** The newest member spec reported by the agents. Set only if the state directory has an older configuration. */
-  readonly newerSpec: MemberSpec | undefined;
-  /** The specs of the agents that have missed a change. */
-  readonly olderSpecs?: readonly MemberSpec[];
-}
-
-async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): Promise<AgentsView> {
-  const generation = record?.generation ?? 0;
-  const { state, topology, nodeAddresses } = cluster;
-  const { links, failures } = await reachAgents(cluster, nodeAddresses, true);
-  const snapshots = new Map<string, NodeObservation | string>();
-  const views = new Map<string, PeerView>();
-  const healing = new Map<string, HealStatus>();
-  const latencies = new Map<string, MemberLatency>();
-  const rewritten = new Map<string, readonly RewrittenFile[]>();
-  const newerSpecs: MemberSpec[] = [];
-  const olderSpecs: MemberSpec[] = [];
-  const uploads: AgentUploads[] = [];
-  const diskBudgets = new Map<string, DiskBudgetRow>();
-  const webhooks: AgentWebhook[] = [];
-  const archives = topology.snapshots?.continuous ? new Map<string, ArchiveStatus>() : undefined;
-  const s3 = topology.snapshots?.s3;
-  const adopted = await readAdoptedPki(state);
-  const keyFiles = new Map<string, readonly string[]>();
-  const failed = [...failures];
-  await Promise.all(
-    links.map(async (link) => {
-      const { name } = link.nodeAddress;
-      try {
-        const spec = link.hello.generation === generation ? null : (await link.call('spec.get', {})).spec;
-        if (spec !== null) (spec.generation > generation ? newerSpecs : olderSpecs).push(spec);
-        const [snapshot, view, status, latency, changed, uploaded, webhook, archived, budget] =
-          await Promise.all([
-            // `viewMembers` queries etcd, so the agent need not open a connection to it.
-            link.call('node.observe', { etcd: 'leave' }),
-            // These calls are best effort. If they fail, the node still appears in the status output.
-            link.call('peer.view', {}).catch(() => undefined),
-            link.call('heal.status', {}).catch(() => undefined),
-            askLatency(link),
-            link.call('files.rewritten', {}).catch(() => undefined),
-            s3 && agentUploads(link, s3),
-            topology.webhook && agentWebhook(link),
-            archives && link.call('peer.archive', {}).catch(() => undefined),
-            link.call('disk.budget', {}).catch(() => undefined),
-          ]);
-        snapshots.set(name, snapshot);
-        if (adopted !== undefined) keyFiles.set(name, await caKeyFilesOn(link));
-        if (view !== undefined) views.set(name, view);
-        if (status !== undefined) healing.set(name, status);
-        if (latency !== undefined) latencies.set(name, latency);
-        if (uploaded !== undefined) uploads.push(uploaded);
-        if (webhook !== undefined) webhooks.push(webhook);
-        if (archived?.archive) archives?.set(name, archived.archive);
-        if (budget !== undefined) diskBudgets.set(name, { node: name, ...budget });
-        if (changed !== undefined) rewritten.set(name, changed.files);
-      } catch (error) {
-        failed.push({ nodeAddress: link.nodeAddress, failure: nodeFailure(link.nodeAddress, error) });
-      } finally {
-        link.close();
-      }
-    }),
-  );
-  for (const { nodeAddress, failure } of failed) snapshots.set(nodeAddress.name, failure.parts.what);
-  const rows = nodeAddresses.map(({ name, address, agentPort }): AgentRow => {
-    const seen = snapshots.get(name)!;
-    const at = `${address.includes(':') ? `[${address}]` : address}:${agentPort}`;
-    const version = links.find(({ hello }) => hello.node === name)?.hello.version ?? null;
-    return typeof seen === 'string'
-      ? { name, address: at, connected: false, version, state: seen, pendingRestart: null }
-      : {
-          name,
-          address: at,
-          connected: true,
-          version,
-          state: describeService(seen),
-          pendingRestart: seen.pendingRestart ?? null,
-        };
-  });
-  const hashed = nodeAddresses.flatMap(({ name }) => {
-    const seen = snapshots.get(name)!;
-    return typeof seen === 'string'
-      ? []
-      : seen.certificates.map((each) => markAdopted({ node: name, ...each }, adopted));
-  });
-  const waiting = [...snapshots.values()].flatMap((seen) => (typeof seen === 'string' ? [] : seen.waiting));
-  const notes = failed.flatMap(
-    ({
-      nodeAddress,
-      failure: {
-        parts: { next },
-      },
-    }) =>
-      next === undefined || record?.unwanted.includes(nodeAddress.name)
-        ? []
-        : [new NextStep(next, 'aligned')],
-  );
-  return {
-    rows,
-    views: nodeAddresses.flatMap(({ name }) => views.get(name) ?? []),
-    certificates: hashed.map(({ sha256: _, ...each }) => each),
-    hashed,
-    uploads,
-    archives,
-    diskBudgets: nodeAddresses.flatMap(({ name }) => diskBudgets.get(name) ?? []),
-    webhooks,
-    adopted,
-    caKeyFiles: nodeAddresses.map(({ name }) => ({ node: name, paths: keyFiles.get(name) ?? [] })),
-    caOutdated: failures.some(({ failure }) => failure instanceof OutdatedCa),
-    waiting,
-    healing: nodeAddresses.flatMap(({ name }) => healing.get(name) ?? []),
-    latency: nodeAddresses.flatMap(({ name }) => {
-      const latency = latencies.get(name);
-      return latency === undefined ? [] : [{ node: name, ...latency }];
-    }),
-    rewrittenFiles: nodeAddresses.flatMap(({ name }) =>
-      (rewritten.get(name) ?? []).map((file) => ({ node: name, ...file })),
-    ),
-    notes: distinctNotes(notes),
-    olderSpecs,
-    newerSpec: newerSpecs.sort((a, b) => b.generation - a.generation)[0],
-  };
-}
-
-function describeService({ service, waiting }: NodeObservation): string {
-  const detail = service.detail === undefined || service.detail === '' ? '' : ` (${service.detail})`;
-  // List the agent's reasons for postponing self-healing, except those for which `coordinator status` already prints
-  // advice. `coordinator explain` shows the full list.
-  const others = waiting.filter((wait) => adviceOnWait(wait, { node: '' }) === undefined);
-  const waits = others.map(({ reason }) => `; waiting: ${reason}`).join('');
-  return `${service.kind}${detail}${waits}`;
 }
 
 async function isOperatorRevoked({ state }: Cluster): Promise<boolean> {

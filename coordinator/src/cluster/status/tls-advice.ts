@@ -4,7 +4,7 @@
  */
 import type { HealStatus } from '@etcd-agent/protocol';
 import type { Cluster } from '../record/open-cluster.js';
-import { clusterStatus } from './cluster-status.js';
+import { clusterSummary } from './cluster-summary.js';
 import { gatherStatus } from './gather.js';
 import { remedyFor } from './security/trust.js';
 
@@ -17,5 +17,5 @@ export async function tlsRemedy(
   status: HealStatus | undefined,
 ): Promise<readonly string[] | undefined> {
   if (!status?.waiting.some(({ rule }) => rule === 'quorumLost')) return undefined;
-  return remedyFor(status.node, clusterStatus(await gatherStatus(cluster)).trust);
+  return remedyFor(status.node, clusterSummary(await gatherStatus(cluster)).trust);
 }

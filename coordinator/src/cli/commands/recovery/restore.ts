@@ -1,10 +1,12 @@
 /** `coordinator restore` replaces the cluster's data with a snapshot, and `restore undo` moves the previous data back. */
+
 import { existsSync } from 'node:fs';
 import { coordinator, pinArgument, storedCommand, withoutDryRun } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure, type Remedy } from '../../../base/failure.js';
 import type { View } from '../../../base/view.js';
+import { isUndoing } from '../../../cluster/record/finished-record.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { type AfterSnapshot, archivedAfter } from '../../../operations/backup/history/after-snapshot.js';
 import type { UntilRequest } from '../../../operations/backup/history/failures.js';
@@ -37,7 +39,6 @@ import {
 } from '../../../operations/recovery/from-snapshot/restore-change.js';
 import { resumeChange } from '../../../operations/recovery/from-snapshot/resume-change.js';
 import {
-  isUndoing,
   type OperationResult,
   restoreCommand,
 } from '../../../operations/recovery/from-snapshot/run-operation.js';

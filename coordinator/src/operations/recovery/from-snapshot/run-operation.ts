@@ -232,14 +232,6 @@ export function canUndoOperation(
   return kind === 'restore' && command !== recoverCommand && undoes === undefined;
 }
 
-/**
- * Whether a restore is being undone, either by moving the pre-restore data back or by restoring a snapshot of that
- * data.
- */
-export function isUndoing({ underWay, undoes }: Pick<ClusterRecord, 'underWay' | 'undoes'>): boolean {
-  return underWay?.kind === 'undo' || (underWay !== undefined && undoes !== undefined);
-}
-
 /** Extends a Failure with advice on how to resume or undo the unfinished operation. */
 function withCommand(
   error: unknown,

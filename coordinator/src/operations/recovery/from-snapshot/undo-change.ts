@@ -1,4 +1,5 @@
 /** Undoes the most recent restore, using the quarantined pre-restore data. */
+
 import { featuresOf } from '@etcd-agent/etcd';
 import { sameCommand } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
@@ -7,7 +8,7 @@ import { oldestInstalled } from '../../../cluster/agents/etcd-versions.js';
 import { expectedAuth } from '../../../cluster/auth/auth-drift.js';
 import { isLoginNewerThan } from '../../../cluster/auth/etcd-login.js';
 import type { KnownAuth } from '../../../cluster/auth/plan/authentication.js';
-import { refuseDuringRestore, wantedNodes } from '../../../cluster/record/finished-record.js';
+import { isUndoing, refuseDuringRestore, wantedNodes } from '../../../cluster/record/finished-record.js';
 import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
@@ -26,7 +27,6 @@ import { recordAuth, restoreCluster, undoRestore } from './restore-cluster.js';
 import { readPreviousEtcd } from './restore-etcd.js';
 import {
   auditOperation,
-  isUndoing,
   type OperationContext,
   type OperationResult,
   restoreCommand,

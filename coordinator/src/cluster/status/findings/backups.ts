@@ -1,0 +1,63 @@
+/** Findings about scheduled snapshots, their uploads and the log archive. */
+
+import { refusals } from '../../../base/advice/refusals.js';
+import { applyCommand } from '../../../base/advice/route.js';
+import { archiveAdvice, archiveLines, archiveProblems } from '../backups/archived-log.js';
+import { scheduledLines } from '../backups/scheduled-snapshots.js';
+import { type UploadedSnapshots, uploadLines } from '../backups/uploaded-snapshots.js';
+import type { ClusterSummary } from '../cluster-summary.js';
+import type { Finding } from './finding.js';
+
+export function checkSnapshots({ snapshots, agents }: ClusterSummary): Finding {
+  const { overdue, failures } = snapshots;
+  const isComplete = agents.every(({ connected }) => connected);
+  return {
+    severity: overdue ? 'degraded' : 'info',
+    headline: overdue ? ['scheduled snapshots are overdue'] : [],
+    section: 'backups',
+    lines: scheduledLines(snapshots, isComplete),
+    problems: failures.map(({ node, message }) => `${node}: no snapshot: ${message}`),
+    json: { snapshots },
+    next: overdue ? [refusals.snapshotsOverdue().next] : [],
+    isUnrelatedToRepairs: overdue,
+  };
+}
+
+export function checkUploads({ snapshots, uploads, agents }: ClusterSummary): Finding {
+  if (uploads === null) return { json: { uploads } };
+  const isComplete = agents.every(({ connected }) => connected);
+  const lines = uploadLines(uploads, isComplete);
+  // Without a recent snapshot, there is nothing to upload.
+  const isBehind = uploads.overdue && !snapshots.overdue;
+  return {
+    severity: uploads.overdue ? 'degraded' : 'info',
+    headline: isBehind ? ['snapshot uploads are overdue'] : [],
+    section: 'backups',
+    lines,
+    problems: lines.slice(1).map((line) => `uploads: ${line.trim()}`),
+    json: { uploads },
+    next: uploadAdvice(uploads, isBehind),
+    isUnrelatedToRepairs: uploads.overdue,
+  };
+}
+
+function uploadAdvice({ failures, unconfigured }: UploadedSnapshots, isBehind: boolean): readonly string[] {
+  if (failures.some(({ kind }) => kind === 'wrongCredentials'))
+    return [refusals.correctCredentials({ file: 'the S3 credentials file' }).next];
+  if (unconfigured.length > 0) return [`${applyCommand()}   # sends the S3 credentials to the agents`];
+  return failures.length > 0 || isBehind ? [refusals.uploadNow().next] : [];
+}
+
+export function checkLogArchive({ archive }: ClusterSummary): Finding {
+  if (archive === undefined) return {};
+  return {
+    severity: archive.degraded ? 'degraded' : 'info',
+    headline: archive.degraded ? ['the log archive is degraded'] : [],
+    section: 'backups',
+    lines: archiveLines(archive),
+    problems: archiveProblems(archive).map((line) => `log archive: ${line}`),
+    json: { archive },
+    next: archiveAdvice(archive),
+    isUnrelatedToRepairs: archive.degraded,
+  };
+}

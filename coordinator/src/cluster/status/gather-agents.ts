@@ -1,0 +1,144 @@
+/** Queries every agent for `status`, without interpreting the responses. */
+
+import type { MemberSpec, NodeObservation, PendingRestart } from '@etcd-agent/protocol';
+import { adviceOnWait } from '../../base/advice/advice.js';
+import { distinctNotes, NextStep } from '../../base/advice/next-step.js';
+import { readAdoptedPki } from '../../store/ca/adopted.js';
+import type { CertificateRow } from '../../store/ca/ledger/certificate-row.js';
+import type { ClusterRecord } from '../../store/state/records.js';
+import { reachAgents } from '../agents/ask-agents.js';
+import { nodeFailure } from '../link/dial-error.js';
+import type { NodeLink } from '../link/dial-node.js';
+import { OutdatedCa } from '../link/missed-rotation.js';
+import type { Cluster } from '../record/open-cluster.js';
+import { agentUploads } from './backups/gather-uploads.js';
+import { askLatency } from './latency.js';
+import { caKeyFilesOn, markAdopted } from './security/adopted-certificates.js';
+import type { HardeningFacts } from './security/hardening.js';
+import type { HashedCertificate } from './security/trust.js';
+import { agentWebhook } from './webhook-deliveries.js';
+
+export interface AgentRow {
+  readonly name: string;
+  readonly address: string;
+  readonly connected: boolean;
+  /** The etcd-agent version; null if the agent was not reached. */
+  readonly version: string | null;
+  /** The etcd service state, or the reason the agent is unreachable. */
+  readonly state: string;
+  /** Changes that take effect when etcd next restarts, or null if unknown. */
+  readonly pendingRestart: PendingRestart | null;
+}
+
+/** The responses of one agent. See `queryAgent`. */
+export type AgentReport = Readonly<Awaited<ReturnType<typeof queryAgent>>>;
+
+export interface AgentsView {
+  readonly rows: readonly AgentRow[];
+  /** One for each agent that responded, in topology order. */
+  readonly reports: readonly AgentReport[];
+  readonly certificates: readonly CertificateRow[];
+  /** The entries of `certificates`, each with its SHA-256 fingerprint. */
+  readonly hashed: readonly HashedCertificate[];
+  readonly caOutdated: boolean;
+  readonly adopted: HardeningFacts['adopted'];
+  /** The next steps for the unreachable agents. */
+  readonly notes: readonly NextStep[];
+  /** The newest member spec reported by the agents. Set only if the state directory has an older configuration. */
+  readonly newerSpec: MemberSpec | undefined;
+  /** The specs of the agents that have missed a change. */
+  readonly olderSpecs: readonly MemberSpec[];
+}
+
+export async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): Promise<AgentsView> {
+  const generation = record?.generation ?? 0;
+  const { state, nodeAddresses } = cluster;
+  const { links, failures } = await reachAgents(cluster, nodeAddresses, true);
+  const adopted = await readAdoptedPki(state);
+  const specs: MemberSpec[] = [];
+  const failed = [...failures];
+  const responses = await Promise.all(
+    links.map(async (link) => {
+      try {
+        const spec = link.hello.generation === generation ? null : (await link.call('spec.get', {})).spec;
+        if (spec !== null) specs.push(spec);
+        return await queryAgent(link, cluster, adopted !== undefined);
+      } catch (error) {
+        failed.push({ nodeAddress: link.nodeAddress, failure: nodeFailure(link.nodeAddress, error) });
+        return undefined;
+      } finally {
+        link.close();
+      }
+    }),
+  );
+  const reports = nodeAddresses.flatMap(({ name }) => responses.find((each) => each?.node === name) ?? []);
+  const rows = nodeAddresses.map(({ name, address, agentPort }): AgentRow => {
+    const observation = reports.find(({ node }) => node === name)?.observation;
+    const failure = failed.find(({ nodeAddress }) => nodeAddress.name === name)?.failure;
+    return {
+      name,
+      address: `${address.includes(':') ? `[${address}]` : address}:${agentPort}`,
+      connected: observation !== undefined,
+      version: links.find(({ hello }) => hello.node === name)?.hello.version ?? null,
+      state: observation === undefined ? failure!.parts.what : describeService(observation),
+      pendingRestart: observation?.pendingRestart ?? null,
+    };
+  });
+  const hashed = reports.flatMap(({ node, observation }) =>
+    observation.certificates.map((each) => markAdopted({ node, ...each }, adopted)),
+  );
+  const steps = failed
+    .filter(({ nodeAddress }) => !record?.unwanted.includes(nodeAddress.name))
+    .flatMap(({ failure }) => failure.parts.next ?? []);
+  return {
+    rows,
+    reports,
+    certificates: hashed.map(({ sha256: _, ...each }) => each),
+    hashed,
+    adopted,
+    caOutdated: failures.some(({ failure }) => failure instanceof OutdatedCa),
+    notes: distinctNotes(steps.map((step) => new NextStep(step, 'aligned'))),
+    olderSpecs: specs.filter((spec) => spec.generation <= generation),
+    newerSpec: specs
+      .filter((spec) => spec.generation > generation)
+      .sort((a, b) => b.generation - a.generation)[0],
+  };
+}
+
+/** Only the observation is required. Any other response is undefined if the call fails or the agent is too old for it. */
+function queryAgent(link: NodeLink, { topology }: Cluster, isAdopted: boolean) {
+  const { snapshots, webhook } = topology;
+  return awaitFields({
+    node: link.nodeAddress.name,
+    // The coordinator queries etcd itself, so the agent need not open a connection to it.
+    observation: link.call('node.observe', { etcd: 'leave' }),
+    view: optional(link.call('peer.view', {})),
+    healing: optional(link.call('heal.status', {})),
+    latency: askLatency(link),
+    rewritten: optional(link.call('files.rewritten', {})),
+    uploads: snapshots?.s3 && agentUploads(link, snapshots.s3),
+    webhook: webhook && agentWebhook(link),
+    log: snapshots?.continuous ? optional(link.call('peer.archive', {})) : undefined,
+    diskBudget: optional(link.call('disk.budget', {})),
+    caKeyFiles: isAdopted ? caKeyFilesOn(link) : undefined,
+  });
+}
+
+function optional<T>(response: Promise<T>): Promise<T | undefined> {
+  return response.catch(() => undefined);
+}
+
+/** `Promise.all` for the fields of an object. */
+async function awaitFields<T extends object>(fields: T): Promise<{ [K in keyof T]: Awaited<T[K]> }> {
+  const entries = Object.entries(fields).map(async ([key, value]) => [key, await value]);
+  return Object.fromEntries(await Promise.all(entries));
+}
+
+function describeService({ service, waiting }: NodeObservation): string {
+  const detail = service.detail === undefined || service.detail === '' ? '' : ` (${service.detail})`;
+  // List the agent's reasons for postponing self-healing, except those for which `coordinator status` already prints
+  // advice. `coordinator explain` shows the full list.
+  const others = waiting.filter((wait) => adviceOnWait(wait, { node: '' }) === undefined);
+  const waits = others.map(({ reason }) => `; waiting: ${reason}`).join('');
+  return `${service.kind}${detail}${waits}`;
+}
