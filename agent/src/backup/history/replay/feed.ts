@@ -1,12 +1,10 @@
 /** Feeds archived entries to a follower, stops exactly at the target and checks the result against the samples. */
-import type { AppendedEntry, RevisionSample, Segment } from '@etcd-agent/etcd';
+import type { RevisionSample, Segment } from '@etcd-agent/etcd';
 import type { ReplayTarget } from '@etcd-agent/protocol';
-import type { Follower } from './follower.js';
+import { Batches, type Sink } from './batches.js';
 
-type Sink = Pick<Follower, 'append' | 'waitUntilApplied' | 'revision'>;
+type Position = Exclude<ReplayTarget, 'end'>;
 
-const batchEntriesMax = 5_000;
-const batchBytesMax = 4 * 1024 ** 2;
 /** A divergence persists, so only the last samples before the target are worth waiting for. */
 const checkedSamples = 2;
 
@@ -20,92 +18,97 @@ export async function feed(
   segments: AsyncIterable<Segment>,
   target: ReplayTarget,
 ): Promise<number> {
-  const goal = target === 'end' ? { revision: Number.POSITIVE_INFINITY, index: 0 } : target;
+  const position = target === 'end' ? { revision: Number.POSITIVE_INFINITY, index: 0 } : target;
   const batches = new Batches(sink, await sink.revision());
-  let [fedIndex, samples] = [baseIndex, [] as readonly RevisionSample[]];
-  /** @param nextIndex the next entry that can change data */
-  const settle = async (nextIndex: number) => verify(await batches.settle(), samples, fedIndex, nextIndex);
-  const isReached = async (nextIndex: number) =>
-    batches.revisionMax >= goal.revision && (await settle(nextIndex)) >= goal.revision;
-
-  feeding: for await (const segment of segments) {
-    if (segment.after > fedIndex)
-      throw new Error(`the log has a gap: raft entries ${fedIndex + 1} to ${segment.after} are missing`);
-    samples = segment.samples;
-    const earlier = samples.filter(({ revision }) => revision < goal.revision);
-    // Entries up to this index cannot pass the target. Without it, rejected writes would be fed one at a time.
-    const safeIndex = Math.max(goal.index, earlier.at(-1)?.minIndex ?? 0);
-    const isFinal = earlier.length < samples.length;
-    const checkpoints = isFinal
-      ? earlier.slice(-checkedSamples).flatMap((each) => [each.minIndex, each.maxIndex])
-      : [];
-    for (const { index, data } of segment.entries) {
-      if (index <= fedIndex) continue;
-      if (checkpoints.some((checkpoint) => fedIndex <= checkpoint && checkpoint < index)) await settle(index);
-      if (index > safeIndex && (await isReached(index))) break feeding;
-      fedIndex = index;
-      if (batches.add(data)) await batches.send();
-    }
-    fedIndex = Math.max(fedIndex, segment.last);
-    // Every sample in a segment precedes the next segment's first entry.
-    samples = samples.map((each) => ({ ...each, maxIndex: Math.min(each.maxIndex, fedIndex) }));
-    if (fedIndex >= goal.index && (await isReached(fedIndex + 1))) break;
+  const feeder = new Feeder(batches, position, baseIndex);
+  for await (const segment of segments) {
+    const isAtTarget = await feeder.feedSegment(segment);
+    if (isAtTarget) break;
   }
-  const revision = await settle(fedIndex + 1);
-  if (target === 'end' || revision === goal.revision) return revision;
-  throw new Error(`the replay stopped at revision ${revision} instead of ${goal.revision}`);
+  const revision = await feeder.finish();
+  if (target !== 'end' && revision !== target.revision)
+    throw new Error(`the replay stopped at revision ${revision} instead of ${target.revision}`);
+  return revision;
 }
 
-function verify(
-  revision: number,
-  samples: readonly RevisionSample[],
-  fedIndex: number,
-  nextIndex: number,
-): number {
-  const other = samples.find(
-    (each) =>
-      (each.maxIndex < nextIndex && each.revision > revision) ||
-      (each.minIndex >= fedIndex && each.revision < revision),
-  );
-  if (other === undefined) return revision;
-  throw new Error(
-    `the replay diverged: it has revision ${revision} at raft index ${fedIndex}, but the cluster had ${other.revision}`,
-  );
-}
+class Feeder {
+  /** The samples of the current segment. */
+  private samples: readonly RevisionSample[] = [];
 
-/** Keeps at most two batches in flight, so that etcd is always busy and its memory stays bounded. */
-class Batches {
-  private entries: AppendedEntry[] = [];
-  private bytes = 0;
-  private unapplied: number | undefined;
-
-  /** @param revisionMax an upper bound for the revision after all added entries, because each adds at most one */
+  /** @param fedIndex the raft index up to which the log has been consumed */
   constructor(
-    private readonly sink: Sink,
-    public revisionMax: number,
+    private readonly batches: Batches,
+    private readonly target: Position,
+    private fedIndex: number,
   ) {}
 
-  /** Returns true if the batch is full. */
-  add(data: Uint8Array): boolean {
-    this.revisionMax += 1;
-    this.bytes += data.length;
-    return this.entries.push({ type: 0, data }) >= batchEntriesMax || this.bytes >= batchBytesMax;
+  /** Feeds the segment's new entries, up to the target. Returns true if the target is reached. */
+  async feedSegment(segment: Segment): Promise<boolean> {
+    if (segment.after > this.fedIndex)
+      throw new Error(`the log has a gap: raft entries ${this.fedIndex + 1} to ${segment.after} are missing`);
+    this.samples = segment.samples;
+    const safeIndex = lastSafeIndex(segment, this.target);
+    const checkpoints = checkpointIndexes(segment, this.target);
+
+    for (const { index, data } of segment.entries) {
+      if (index <= this.fedIndex) continue;
+      const passesCheckpoint = checkpoints.some((each) => this.fedIndex <= each && each < index);
+      if (passesCheckpoint) await this.flushAndVerify(index);
+      if (index > safeIndex && (await this.hasTargetRevision(index))) return true;
+      this.fedIndex = index;
+      this.batches.add(data);
+      if (this.batches.isFull) await this.batches.send();
+    }
+
+    this.fedIndex = Math.max(this.fedIndex, segment.last);
+    // Every sample in a segment precedes the next segment's first entry.
+    this.samples = this.samples.map((each) => ({
+      ...each,
+      maxIndex: Math.min(each.maxIndex, this.fedIndex),
+    }));
+    if (this.fedIndex < this.target.index) return false;
+    return this.hasTargetRevision(this.fedIndex + 1);
   }
 
-  async send(): Promise<void> {
-    const previous = this.unapplied;
-    this.unapplied = await this.sink.append(this.entries);
-    [this.entries, this.bytes] = [[], 0];
-    if (previous !== undefined) await this.sink.waitUntilApplied(previous);
+  /** Applies the pending entries and returns the final revision. */
+  finish(): Promise<number> {
+    return this.flushAndVerify(this.fedIndex + 1);
   }
 
-  /** Applies all added entries and returns the exact revision. */
-  async settle(): Promise<number> {
-    if (this.entries.length > 0) await this.send();
-    if (this.unapplied === undefined) return this.revisionMax;
-    await this.sink.waitUntilApplied(this.unapplied);
-    this.unapplied = undefined;
-    this.revisionMax = await this.sink.revision();
-    return this.revisionMax;
+  /** Waits for the follower only if the pending entries could reach the target. */
+  private async hasTargetRevision(nextIndex: number): Promise<boolean> {
+    if (this.batches.revisionMax < this.target.revision) return false;
+    const revision = await this.flushAndVerify(nextIndex);
+    return revision >= this.target.revision;
   }
+
+  /**
+   * Applies the pending entries and returns the revision. Throws if a sample contradicts it.
+   * @param nextIndex the next entry that can change data
+   */
+  private async flushAndVerify(nextIndex: number): Promise<number> {
+    const revision = await this.batches.flush();
+    for (const sample of this.samples) {
+      const isBehind = sample.maxIndex < nextIndex && revision < sample.revision;
+      const isAhead = sample.minIndex >= this.fedIndex && revision > sample.revision;
+      if (isBehind || isAhead)
+        throw new Error(
+          `the replay diverged: it has revision ${revision} at raft index ${this.fedIndex}, but the cluster had ${sample.revision}`,
+        );
+    }
+    return revision;
+  }
+}
+
+/** Entries up to this index cannot pass the target. Without it, rejected writes would be fed one at a time. */
+function lastSafeIndex({ samples }: Segment, target: Position): number {
+  const lastEarlier = samples.findLast(({ revision }) => revision < target.revision);
+  return Math.max(target.index, lastEarlier?.minIndex ?? 0);
+}
+
+/** Returns the raft indexes at which to verify the revision. Only a segment that reaches the target has any. */
+function checkpointIndexes({ samples }: Segment, target: Position): number[] {
+  const earlier = samples.filter(({ revision }) => revision < target.revision);
+  if (earlier.length === samples.length) return [];
+  return earlier.slice(-checkedSamples).flatMap(({ minIndex, maxIndex }) => [minIndex, maxIndex]);
 }
