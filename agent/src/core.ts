@@ -5,7 +5,7 @@
 
 export type { DataDirRequest } from './backup/snapshots/snapshots.js';
 export { healExecutors } from './heal/execute/execute-heal.js';
-export { type HealParts, healParts } from './heal/healer.js';
+export { type HealParts, healParts } from './heal/heal-parts.js';
 export * as guards from './heal/plan/guards/guards.js';
 export { healRules, planHeal } from './heal/plan/plan-heal.js';
 export { peerView } from './heal/views.js';

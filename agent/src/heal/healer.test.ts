@@ -9,7 +9,8 @@ import type { AgentHost } from '../host/agent-host.js';
 import { Mutex } from '../host/mutex.js';
 import type { WalTracker } from '../member/data/wal-tracker.js';
 import type { Assessment } from './assessment.js';
-import { Healer, type HealParts, healParts } from './healer.js';
+import { type HealParts, healParts } from './heal-parts.js';
+import { Healer } from './healer.js';
 import type { HealStep } from './plan/step.js';
 import { id, member, observed } from './plan/testdata/observed-states.js';
 

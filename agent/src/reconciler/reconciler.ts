@@ -4,7 +4,8 @@
  */
 
 import type { MemberId } from '@etcd-agent/etcd';
-import { Healer, type HealParts, healParts } from '../heal/healer.js';
+import { type HealParts, healParts } from '../heal/heal-parts.js';
+import { Healer } from '../heal/healer.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { type ReadCache, withReadCache, withSingleStat } from '../host/cached-files.js';
 import { Loop } from '../host/loop.js';

@@ -1,0 +1,60 @@
+/** Decides how often and how thoroughly the healing loop polls the cluster. */
+import type { AgentHost } from '../host/agent-host.js';
+import type { Assessment } from './assessment.js';
+import type { MaintenanceState } from './observe/maintenance-state.js';
+import { isQueued } from './plan/maintenance/maintenance-scope.js';
+
+/**
+ * Polling interval while the node is healthy. A long interval is safe, because the loop wakes immediately if etcd exits
+ * or its data disappears.
+ */
+export const idleMs = 5_000;
+/** Added at random. With a fixed interval, every poll would miss a periodic stall, such as that of a CPU quota. */
+const jitterMs = 1_500;
+/** Polling interval while steps are running or a suspected problem is being confirmed. */
+export const busyMs = 100;
+/** If a linearizable read takes this long, the members are polled concurrently. */
+const slowReadMs = 200;
+/** Initial retry delay after a failed step. */
+export const retryMs = 500;
+/** Maximum backoff for a step that keeps failing. */
+const retryMsMax = 5_000;
+
+/** Returns the polling interval, which grows with the time since the last activity. */
+export function pollIntervalMs(
+  { chance }: Pick<AgentHost, 'chance'>,
+  assessment: Assessment,
+  { isVigilant }: Pick<MaintenanceState, 'isVigilant'>,
+  inactiveMs: number,
+): number {
+  if (isQuiet(assessment)) return isVigilant ? retryMs : idleMs + chance.fraction() * jitterMs;
+  if (inactiveMs < 3_000) return busyMs;
+  const { cluster } = assessment.observed;
+  // Half of the status requests to a slow member time out, so rare polls would miss the advancing commit index.
+  const isSlow = cluster.kind === 'unknown' && cluster.quorum !== undefined;
+  return inactiveMs < 60_000 || isSlow ? retryMs : idleMs;
+}
+
+export function backoffMs(failures: number): number {
+  return Math.min(retryMs * 1.5 ** failures, retryMsMax);
+}
+
+/** A light poll queries the members in turn, so slow reads would add up and delay the latency verdict. */
+export function hasSlowReads({ observation }: Assessment): boolean {
+  return observation.endpoints.some(({ readMs = 0 }) => readMs >= slowReadMs);
+}
+
+/** Returns true if the node is healthy and idle, in which case the agent can poll less often. */
+export function isQuiet({ observed, plan }: Assessment): boolean {
+  const { service, journal, own, durations } = observed;
+  return (
+    journal === undefined &&
+    plan.decision === undefined &&
+    plan.intent === 'none' &&
+    !isQueued(plan) &&
+    service.kind === 'active' &&
+    own.kind === 'answers' &&
+    own.healthy &&
+    durations.dataGone === undefined
+  );
+}
