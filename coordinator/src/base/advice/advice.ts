@@ -7,7 +7,7 @@
  * 1. Name the problem. If it blocks healing, add the name to packages/protocol/src/schemas/member/waits.ts and report it from
  *    a rule in the agent's `heal/plan`, for example with `block('startEtcd/masked', ...)`. Otherwise, add the name to
  *    `ClusterSituation` in situations.ts.
- * 2. Add the advice to waits.ts or situations.ts in this directory. The code does not compile until you do. Start each
+ * 2. Add the advice to a table in healing/ or to situations.ts. The code does not compile until you do. Start each
  *    command with `${coordinator()}`, which preserves the user's `--state` option.
  * 3. Look up the advice with `adviceOn('quorumLost', { node })`. If the problem blocks healing, use
  *    `adviceOnWait(waiting, { node })` instead.
@@ -17,9 +17,10 @@
  * Always identify a problem by its name, never by matching message text.
  */
 import { type WaitCause, type Waiting, type WaitRule, waitCauses, waitRules } from '@etcd-agent/protocol';
+import { causeAdvice } from './healing/cause-advice.js';
+import { ruleAdvice } from './healing/rule-advice.js';
 import type { AdviceContext, AdviceStep, Report, Row } from './row.js';
 import { type ClusterSituation, situationAdvice } from './situations.js';
-import { causeAdvice, ruleAdvice } from './waits.js';
 
 export interface Advice {
   readonly situation: Situation;

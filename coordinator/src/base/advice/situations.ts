@@ -1,6 +1,6 @@
 /**
  * Advice for cluster-wide problems, unreachable agents and similar conditions. For advice on postponed self-healing,
- * see waits.ts.
+ * see healing/.
  */
 
 import { coordinator } from './coordinator.js';

@@ -1,7 +1,7 @@
 /**
  * Identifiers for the conditions that can block self-healing. An identifier is a rule name, such as `startEtcd`. If the
  * rule can be blocked in several ways, the cause is appended, as in `startEtcd/masked`. The compiler checks that every
- * identifier has an entry in coordinator/src/base/advice/waits.ts.
+ * identifier has an entry in coordinator/src/base/advice/healing/.
  */
 
 /** Names of the self-healing rules that can be blocked, as shown by `coordinator events`. */

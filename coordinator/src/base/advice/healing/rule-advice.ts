@@ -1,0 +1,229 @@
+/**
+ * Advice for each self-healing rule that an agent can postpone. The rule names are defined in
+ * packages/protocol/src/schemas/member/waits.ts.
+ */
+import { upgradeFloors } from '@etcd-agent/etcd';
+import type { WaitRule } from '@etcd-agent/protocol';
+import { coordinator } from '../coordinator.js';
+import { findWritersAdvice } from '../find-writers.js';
+import { applyCommand } from '../route.js';
+import type { AdviceContext, Row } from '../row.js';
+import { slowAdvice } from '../slow.js';
+import {
+  accessCause,
+  checkEtcdLog,
+  dnsAdvice,
+  editTopology,
+  grantRootRole,
+  largestPrefixes,
+  quotedDataDir,
+  raiseQuota,
+  recoverQuorum,
+  reissueCertificates,
+  seeExplain,
+  seeStatus,
+  slowReadsAdvice,
+  watchEvents,
+} from '../waits.js';
+
+const moveDataDirAside = (context: AdviceContext) =>
+  `on ${context.node}: mv ${quotedDataDir(context)} ${quotedDataDir(context)}.old`;
+
+const resumeOrUndoRestore = () => [
+  `to resume the operation: ${coordinator()} restore --resume`,
+  `to roll back a restore: ${coordinator()} restore undo`,
+];
+
+/**
+ * Fallback advice for each self-healing rule. Used when an agent postpones the rule's action without reporting a
+ * specific cause.
+ */
+export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
+  lowDiskSpace: {
+    cause: 'disk space is low, and etcd exits when its disk is full',
+    next: (context) => [
+      `free up disk space without deleting etcd data; check usage on ${context.node}: df -h ${quotedDataDir(context)}${context.evidence?.disk === 'WAL' ? '/member/wal/' : ''}`,
+    ],
+  },
+  slowMember: slowAdvice.slowMember,
+  fence: {
+    cause: 'this node was unreachable when the cluster was restored or recovered',
+    next: () => [`to update this node: ${coordinator()} restore --resume`],
+  },
+  operation: {
+    cause: 'a restore or recovery has not finished',
+    next: resumeOrUndoRestore,
+  },
+  stopFormer: { cause: 'etcd is still running on data from before a restore', next: watchEvents },
+  dnsFailure: dnsAdvice,
+  wrongAddress: {
+    cause: 'this host does not have the address listed in the topology; it may be a clone of another host',
+    next: ({ node }) => [
+      `list the addresses on ${node}: ip address`,
+      `if its address has changed: ${editTopology('set the new address')}`,
+    ],
+  },
+  accessDenied: { cause: accessCause, next: grantRootRole },
+  resumeRepair: { cause: 'a repair is in progress and waiting to run its next step', next: watchEvents },
+  foreignData: {
+    cause: 'the data directory contains data from another cluster',
+    next: (context) => [
+      `if that data is not needed, ${moveDataDirAside(context)}   # the member then rejoins`,
+      seeExplain('for details', context.node),
+    ],
+  },
+  adoptMember: {
+    cause: "the member ID in the data directory does not match this node's member ID",
+    next: (context) => [
+      `to list the members: ${coordinator()} member list`,
+      `if the data was copied from another node, ${moveDataDirAside(context)}   # the member then rejoins`,
+    ],
+  },
+  restoreFiles: {
+    cause: 'files that etcd needs are missing, and the agent has no copy of them',
+    next: reissueCertificates,
+  },
+  rejoinFormer: {
+    isRepair: true,
+    cause: "the member's data predates a cluster restore",
+    next: watchEvents,
+  },
+  rejoinMisled: {
+    isRepair: true,
+    cause: 'etcd joined the wrong cluster when it first started',
+    next: watchEvents,
+  },
+  rejoinReplaced: {
+    isRepair: true,
+    cause: 'this host replaces a member that may still be running',
+    next: () => [`to see which member is using this node's name: ${coordinator()} member list`],
+  },
+  rejoinDataGone: { isRepair: true, cause: "the member's data is gone", next: watchEvents },
+  newDisk: {
+    cause:
+      'the data directory is empty and is on a different file system than before; the volume may not be mounted',
+    next: ({ node }) => [
+      `if the volume is missing, mount it on ${node}`,
+      `if the disk was replaced intentionally: ${coordinator()} node accept-disk ${node}`,
+    ],
+  },
+  rejoinCorrupt: {
+    isRepair: true,
+    cause: 'etcd exits with a data corruption error',
+    next: watchEvents,
+  },
+  rejoinRolledBack: {
+    isRepair: true,
+    cause:
+      "the member's raft log is behind the position that its peers last saw; the disk was restored from a VM snapshot or a copy",
+    next: recoverQuorum,
+  },
+  rejoinRemoved: {
+    isRepair: true,
+    cause: "this node's member was removed from the cluster",
+    next: ({ node }) => [`to re-add the member now: ${coordinator()} member replace ${node}`],
+  },
+  rejoinHashDiffers: {
+    isRepair: true,
+    cause: "this member's keys differ from those of the other members",
+    next: watchEvents,
+  },
+  membersDiverged: {
+    cause:
+      'the members have different keys, and a member that restarted during a NOSPACE alarm may be the only correct one',
+    next: () => [
+      `save the data of the one member that differs, and replace it: ${coordinator()} snapshot save FILE --from NODE, then ${coordinator()} member replace NODE`,
+      `if that member's data was the correct one, afterward: ${coordinator()} restore FILE`,
+    ],
+  },
+  corruptAlarm: {
+    cause:
+      "another member's keys differ from those of the majority; that member will be replaced automatically",
+    next: () => [`to watch progress: ${coordinator()} heal status`],
+  },
+  replaceMember: { cause: 'an operator requested replacement of this member', next: watchEvents },
+  startEtcd: {
+    cause: 'etcd is not running, and a precondition for starting it is not met',
+    next: watchEvents,
+  },
+  moveSlowLeader: {
+    cause: 'the leader is slow, but its agent does not move leadership now',
+    next: () => [`to move leadership anyway: ${coordinator()} member move-leader`],
+  },
+  unhang: {
+    cause: 'etcd is running but not responding',
+    next: (context) => [checkEtcdLog(context), ...watchEvents(context)],
+  },
+  etcdCrashes: {
+    cause: 'etcd keeps exiting shortly after startup',
+    next: (context) => [checkEtcdLog(context)],
+  },
+  promoteLearner: { cause: 'the member is still a learner', next: watchEvents },
+  disarmCorrupt: {
+    cause: 'a CORRUPT alarm is active, and the data could not be compared across all members',
+    next: () => [seeStatus('to find the unresponsive member')],
+  },
+  removeOrphan: {
+    cause: 'the member list includes a member that never finished joining, and its node is unreachable',
+    next: () => [`to identify the member: ${coordinator()} member list`],
+  },
+  quorumLost: {
+    cause: 'too few members are responding to form a quorum, so etcd cannot accept writes',
+    next: recoverQuorum,
+  },
+  readsTimeOut: slowReadsAdvice,
+  noSpace: {
+    cause: 'the database has reached its quota, so etcd is rejecting writes',
+    next: ({ evidence }) =>
+      evidence?.automatic !== false
+        ? [`for recovery steps: ${coordinator()} alarm list`]
+        : [
+            `${coordinator()} compact   # discards the history of all keys`,
+            `${coordinator()} defrag`,
+            `${coordinator()} alarm disarm NOSPACE`,
+            findWritersAdvice(),
+            `to let the agents reclaim space: ${editTopology('add "maintenance: { emergencyRetention: auto }"')}`,
+          ],
+  },
+  compactHistory: {
+    cause: 'the database is near its quota, so the agents are compacting its history',
+    next: watchEvents,
+  },
+  defragment: { cause: 'a member is being defragmented', next: watchEvents },
+  disarmNoSpace: {
+    cause: 'the database has space again, and the NOSPACE alarm is about to be disarmed',
+    next: watchEvents,
+  },
+  quotaFull: {
+    cause:
+      'the live keys and the retained history fill the quota; the agents never delete keys or raise the quota',
+    next: (context) => [
+      findWritersAdvice(),
+      ...largestPrefixes(context),
+      `if the live keys are small, or after deleting some, discard all history: ${coordinator()} compact`,
+      `if history keeps filling the quota: ${editTopology('set maintenance.emergencyRetention to auto')}`,
+      raiseQuota(context),
+    ],
+  },
+  hostSilent: {
+    cause: 'a host is down or unreachable',
+    next: () => [seeStatus('to identify the host and see next steps')],
+  },
+  rolledBack: {
+    cause: 'etcd failed with its new configuration, so its agent restored the previous one',
+    next: () => [
+      `correct the topology file or restore its previous content, then: ${applyCommand('cluster.yaml')}`,
+    ],
+  },
+  dependentUnits: {
+    cause: 'a unit that depends on etcd stopped with it and did not start again',
+    next: ({ node }) => [`on ${node}: systemctl list-units --state=failed,activating`],
+  },
+  memberRows: {
+    cause:
+      'the copy of the member list in the etcd database is incorrect; etcd 3.6 would fail to start or would list removed members',
+    next: () => [
+      `before upgrading to etcd 3.6, install etcd ${upgradeFloors['3.5']} or a later 3.5 release with ${coordinator()} upgrade; the agents then correct the stored member list, which you can confirm with ${coordinator()} check`,
+    ],
+  },
+};
