@@ -202,7 +202,8 @@ const rules: readonly ImportRule[] = [
         source,
       ) ??
       platformValues(source).find(
-        (name) => !['collectGarbage', 'linuxFiles', 'systemClock'].includes(name),
+        (name) =>
+          !['collectGarbage', 'FileError', 'ignoreErrors', 'linuxFiles', 'systemClock'].includes(name),
       ) ??
       // The real files and clock may be the default value of a parameter, for callers outside the archive.
       mentions(

@@ -1,6 +1,7 @@
 /** Restores the launcher and configuration that etcd had before the takeover. Every step is safe to repeat. */
 
 import { join } from 'node:path';
+import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { readWal } from '../member/data/data-dir.js';
@@ -80,7 +81,7 @@ export async function whyNotSwitchBack(
 ): Promise<string | undefined> {
   if ((await heal.journal()) !== undefined) return 'its member is being repaired';
   if (wasManaged) return undefined;
-  const wal = await readWal(files, walDir).catch(() => undefined);
+  const wal = await readWal(files, walDir).catch(ignoreErrors(FileError));
   if (wal?.kind !== 'present' || wal.clusterId !== clusterId)
     return `${walDir} has no WAL of cluster ${clusterId}`;
   if (!(await files.exists(join(dataDir, 'member', 'snap', 'db')))) return `${dataDir} has no database`;

@@ -146,7 +146,8 @@ async function* verified(
 function parseJson(bytes: Buffer): unknown {
   try {
     return JSON.parse(bytes.toString());
-  } catch {
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
     return undefined;
   }
 }

@@ -1,5 +1,6 @@
+export { ignoreErrors } from './errors/ignore-errors.js';
 export { allocatePage, collectGarbage } from './files/buffers.js';
-export { FileError } from './files/file-error.js';
+export { FileError, missingAsUndefined } from './files/file-error.js';
 export type { FileStatus, Files, Owner, WriteOptions } from './files/files.js';
 export { chownAndSyncTree, syncDirectory } from './files/fsync.js';
 export {

@@ -12,7 +12,7 @@ import {
   type Member,
   type WalTail,
 } from '@etcd-agent/etcd';
-import { FileError, modifiedAt } from '@etcd-agent/platform';
+import { FileError, ignoreErrors, modifiedAt } from '@etcd-agent/platform';
 import {
   type DiskReport,
   type MemberSpec,
@@ -203,14 +203,15 @@ export async function findQuarantines(
   const places = [sibling, inside].map((path) => ({ directory: dirname(path), prefix: basename(path) }));
   const found: DiskReport['quarantines'] = [];
   for (const { directory, prefix } of places) {
-    const names = await files.list(directory).catch((): readonly string[] => []);
+    // A recovery needs the rest of the report even if quarantined data is unreadable.
+    const names = (await files.list(directory).catch(ignoreErrors(FileError))) ?? [];
     for (const name of names.filter((each) => each.startsWith(prefix))) {
       const path = join(directory, name);
-      const wal = await readWal(files, join(path, 'member', 'wal')).catch(() => undefined);
+      const wal = await readWal(files, join(path, 'member', 'wal')).catch(ignoreErrors(FileError));
       found.push({
         path,
         at: timeInName(name.slice(prefix.length)),
-        bytes: await usedBytesWithWal(files, path).catch(() => 0),
+        bytes: (await usedBytesWithWal(files, path).catch(ignoreErrors(FileError))) ?? 0,
         clusterId: wal?.kind === 'present' ? wal.clusterId : null,
         memberId: wal?.kind === 'present' ? wal.memberId : null,
       });

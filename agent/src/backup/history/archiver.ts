@@ -249,7 +249,10 @@ export class Archiver {
     const isUp = (name: string) => observation.peers.some((peer) => peer.node === name && peer.kind === 'up');
     const asked = agents.map(async (agent) => {
       const status = isUp(agent.name)
-        ? await this.host.peers.archive(agent, identity, peerMsMax).catch(() => null)
+        ? await this.host.peers.archive(agent, identity, peerMsMax).catch((error: unknown) => {
+            this.host.log.debug({ err: error }, 'cannot read the archive status of a peer');
+            return null;
+          })
         : agent.name === node
           ? this.status()
           : null;

@@ -202,7 +202,12 @@ export class KeyHistory implements LogArchive {
         at: this.host.clock.now().toISOString(),
         origin: 'received',
       });
-      const remove = () => store.remove(snapshot).catch(() => {});
+      const remove = () =>
+        store
+          .remove(snapshot)
+          .catch((error: unknown) =>
+            this.host.log.warn({ err: error }, 'cannot remove the replayed snapshot'),
+          );
       if (signal.aborted) await remove();
       signal.addEventListener('abort', () => void remove());
       return { snapshot, revision };

@@ -1,6 +1,7 @@
 /** Records which revision was current when. It writes nothing to etcd, and polls it only while its database changes. */
 import { join } from 'node:path';
-import { encodeSamples, type MemberStatus, type RevisionSample } from '@etcd-agent/etcd';
+import { EtcdError, encodeSamples, type MemberStatus, type RevisionSample } from '@etcd-agent/etcd';
+import { ignoreErrors } from '@etcd-agent/platform';
 import { historyOf } from '@etcd-agent/protocol';
 import type { Assessment } from '../../heal/assessment.js';
 import type { AgentHost } from '../../host/agent-host.js';
@@ -93,7 +94,7 @@ export class Timeline {
         ...previous,
         sample: { ...previous.sample, atMs: Math.max(previous.sample.atMs, nowMs() - commitMs) },
       };
-    const query = () => own.admin?.status().catch(() => undefined);
+    const query = () => own.admin?.status().catch(ignoreErrors(EtcdError));
     // A status is not atomic, so only an earlier one gives a lower bound for the index. A replay needs a close bound.
     const earlier = previous === undefined || spec.snapshots?.continuous ? await query() : previous.status;
     const status = earlier && (await query());

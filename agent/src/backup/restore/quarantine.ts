@@ -133,6 +133,7 @@ async function logPositionIn(
   host: Pick<AgentHost, 'files'>,
   path: string,
 ): Promise<Pick<NonNullable<OperationView['quarantine']>, 'log'>> {
+  // The position is optional, and no damage to the quarantined WAL may block a restore.
   const tail = await walTail(host, path).catch(() => undefined);
   return tail?.kind === 'position' ? { log: { term: tail.lastTerm, index: tail.lastIndex } } : {};
 }

@@ -7,7 +7,9 @@ import { featuresOf, type InitialMember, renderInitialCluster, workMsMax } from 
 import {
   chownAndSyncTree,
   describeResult,
+  FileError,
   type Files,
+  ignoreErrors,
   type Launcher,
   type Owner,
   type ProgramResult,
@@ -94,7 +96,8 @@ export async function restoreWith(
     await chownAndSyncTree(part, order.owner);
     await files.move(part, order.dataDir);
   } catch (error) {
-    await files.removeTree(part).catch(() => {});
+    // A failed cleanup must not mask the first error. The next attempt removes the directory.
+    await files.removeTree(part).catch(ignoreErrors(FileError));
     throw error;
   }
 }

@@ -3,6 +3,7 @@
  * `snapshot-history.json` instead of being derived from a time, so a clock step cannot invalidate new snapshots.
  */
 import { join } from 'node:path';
+import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import type { AgentHost } from '../../host/agent-host.js';
@@ -60,7 +61,8 @@ export class SnapshotHistory {
     try {
       await this.file.save(this.history);
       this.savedId = id;
-    } catch {
+    } catch (error) {
+      if (!(error instanceof FileError)) throw error;
       // A full state disk must not stop snapshots to another disk. The next call tries again.
     }
   }
@@ -70,7 +72,7 @@ export class SnapshotHistory {
     const added = takenAt.filter((at) => !this.isDiscarded(at));
     if (this.history === undefined || added.length === 0) return;
     this.history.discarded.push(...added);
-    await this.file.save(this.history).catch(() => {});
+    await this.file.save(this.history).catch(ignoreErrors(FileError));
   }
 
   isDiscarded(takenAt: string): boolean {

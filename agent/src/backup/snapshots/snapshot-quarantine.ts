@@ -86,7 +86,9 @@ async function replayCopy(
     const name = `aside-${sha256.slice(0, 12)}.snapshot.db`;
     return await store.add(part, { name, at: clock.now().toISOString(), origin: 'received' }, sha256);
   } finally {
-    await files.remove(part).catch(() => {});
+    await files
+      .remove(part)
+      .catch((error: unknown) => host.log.warn({ err: error }, 'cannot remove the partial snapshot'));
     await files
       .removeTree(directory)
       .catch((error: unknown) =>

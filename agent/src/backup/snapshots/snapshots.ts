@@ -1,6 +1,6 @@
 /** Handles snapshot requests on this host, one long-running task at a time. */
 
-import { type Priority, syncFile } from '@etcd-agent/platform';
+import { FileError, ignoreErrors, type Priority, syncFile } from '@etcd-agent/platform';
 import {
   type BinaryPiece,
   Fault,
@@ -62,7 +62,8 @@ export class Snapshots {
   async progress(): Promise<{ task: string | null; writtenBytes: number }> {
     const { uploadDir, testRestoreDir } = await this.store();
     // The task can delete a file while it is being measured.
-    const measure = (path: string) => this.host.files.usedBytes(path).catch(() => 0);
+    const measure = async (path: string) =>
+      (await this.host.files.usedBytes(path).catch(ignoreErrors(FileError))) ?? 0;
     if (this.restoring !== undefined)
       return { task: 'restoring a snapshot', writtenBytes: await measure(this.restoring) };
     return {
@@ -240,7 +241,8 @@ export class Snapshots {
     try {
       return await store.add(part, about, sha256);
     } catch (error) {
-      if (error instanceof Fault) await files.remove(part).catch(() => {});
+      // A failed cleanup must not mask the reason for the rejection.
+      if (error instanceof Fault) await files.remove(part).catch(ignoreErrors(FileError));
       throw error;
     }
   }

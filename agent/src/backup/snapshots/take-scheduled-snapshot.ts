@@ -42,7 +42,9 @@ export async function takeScheduledSnapshot(
     for (const snapshot of superseded) await store.remove(snapshot);
     return await verify(host, store, kept, priority);
   } finally {
-    await files.remove(part).catch(() => {});
+    await files
+      .remove(part)
+      .catch((error: unknown) => host.log.warn({ err: error }, 'cannot remove the partial snapshot'));
     // The upload worker may start next, and needs the memory.
     collectGarbage();
   }

@@ -100,6 +100,7 @@ export class OfflineDefrag {
       this.phase = 'idle';
       this.parts.maintenance.isOffline = false;
     });
+    // The caller receives both errors through `done`.
     this.running = done.catch(() => {});
     await stopped.catch(() => {});
     return { done };
@@ -154,10 +155,17 @@ export class OfflineDefrag {
 
   private async findInterrupted(dataDir: string): Promise<boolean> {
     const { database } = this.host;
+    // An unreadable data directory must not fail the observation, which reports it.
     const isStaged = await database.isStaged(dataDir).catch(() => false);
     // etcd may need the disk space of a partial copy.
-    if (isStaged) await database.discardCopy(dataDir).catch(() => {});
+    if (isStaged) await this.discardCopy(dataDir);
     return isStaged;
+  }
+
+  private discardCopy(dataDir: string): Promise<void> {
+    return this.host.database
+      .discardCopy(dataDir)
+      .catch((error: unknown) => this.host.log.warn({ err: error }, 'cannot remove the defragmented copy'));
   }
 
   private async unstage(dataDir: string): Promise<void> {
@@ -187,10 +195,11 @@ export class OfflineDefrag {
     const pid = await stopped;
     const limits = { timeoutMs: defragMsMax(job), signal: this.copying.signal };
     const copied = database.defragment(this.host, job.tool, dataDir, limits);
+    // etcd must start again after any failure. `await installed` below throws the error.
     await copied.catch(() => {});
     const { installed } = await this.parts.mutex.run(async () => {
       const installed = this.install(copied);
-      await installed.catch(() => database.discardCopy(dataDir).catch(() => {}));
+      await installed.catch(() => this.discardCopy(dataDir));
       await this.start(job, pid);
       return { installed };
     });

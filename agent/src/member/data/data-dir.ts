@@ -4,7 +4,7 @@
  */
 import { basename, dirname, join } from 'node:path';
 import { isWalSegment, latin1, readWalMetadata, walHeadBytes } from '@etcd-agent/etcd';
-import { FileError, type FileStatus, type Files, type Owner } from '@etcd-agent/platform';
+import { FileError, type FileStatus, type Files, ignoreErrors, type Owner } from '@etcd-agent/platform';
 import { type DataDirView, Fault, type MemberSpec, type OperationView } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { memoizeByText } from '../../host/memoize-by-text.js';
@@ -245,7 +245,7 @@ export async function findQuarantine(
     if ((await files.stat(path)).kind !== 'directory') continue;
     // If there is no `member` subdirectory, the etcd data was either never moved here or has since been moved back.
     if (!(await files.exists(join(path, 'member')))) continue;
-    const wal = await readWal(files, join(path, 'member', 'wal')).catch(() => undefined);
+    const wal = await readWal(files, join(path, 'member', 'wal')).catch(ignoreErrors(FileError));
     const ids = wal?.kind === 'present' ? wal : { clusterId: null, memberId: null };
     return { path, clusterId: ids.clusterId, memberId: ids.memberId };
   }

@@ -129,7 +129,12 @@ async function trialFacts(
     versions: program && {
       previous: program.version,
       installed: await host.installedEtcd(),
-      cluster: (await readDatabase(host, dataDir).catch(() => undefined))?.clusterVersion,
+      cluster: (
+        await readDatabase(host, dataDir).catch((error: unknown) => {
+          host.log.debug({ err: error }, 'cannot read the cluster version from the database');
+          return undefined;
+        })
+      )?.clusterVersion,
       others: others.map(({ status }) => status?.version),
     },
   };

@@ -70,6 +70,7 @@ export async function tryUpdateSnapshotIndex(
 
 /** Whether the file still exists with the recorded size. Does not check its contents. */
 export async function snapshotFileExists({ file, bytes }: SavedSnapshotEntry): Promise<boolean> {
+  // An inaccessible file is no usable backup: pruning must neither count on it nor fail because of it.
   const status = await localDisk.stat(file).catch(() => undefined);
   return status?.isFile() === true && status.size === bytes;
 }

@@ -132,7 +132,8 @@ function additional(cluster: string, exportedAt: string): Buffer {
 function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
-  } catch {
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
     return undefined;
   }
 }

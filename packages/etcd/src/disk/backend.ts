@@ -143,8 +143,8 @@ function parseJson(bytes: Uint8Array): object {
   try {
     const value: unknown = JSON.parse(Buffer.from(bytes).toString());
     if (typeof value === 'object' && value !== null) return value;
-  } catch {
-    // Fall through to the BoltError below.
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
   }
   throw new BoltError('a member record in the database is not valid JSON');
 }

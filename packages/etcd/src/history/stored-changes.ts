@@ -103,6 +103,7 @@ async function readIsolated(
   for (let attempt = 1; attempt <= attemptsMax; attempt += 1) {
     const transaction = await lastTransaction(readAt);
     const reading = readRecords(readAt, start, direction, Math.ceil(recordsPerReadMax / attempt ** 2));
+    // A concurrent commit can cause any error. Without one, returning `reading` throws it.
     await reading.catch(() => {});
     if (transaction === (await lastTransaction(readAt))) return reading;
   }

@@ -126,6 +126,7 @@ function openChunk(key: Buffer, nonce: Buffer, sealed: Buffer): Buffer | undefin
     decipher.final();
     return chunk;
   } catch {
+    // Node.js reports a wrong authentication tag as a plain Error without a code.
     return undefined;
   }
 }

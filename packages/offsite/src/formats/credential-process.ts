@@ -84,6 +84,7 @@ export class CredentialProcess {
   async #refresh(): Promise<Renewal> {
     const { cache, command } = this.#options;
     if (this.#renewal !== undefined && !this.#isDue(this.#renewal)) return this.#renewal;
+    // The cache only saves runs of the command, so a failure to read or write it must not stop a backup.
     const shared = await cache?.read().catch(() => undefined);
     if (shared?.command === command && shared.attemptedMs >= (this.#renewal?.attemptedMs ?? 0))
       this.#renewal = shared;
@@ -140,7 +141,8 @@ function parseOutput(text: string, atMs: number): Issued | string {
   let document: unknown;
   try {
     document = JSON.parse(text.trim());
-  } catch {
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
     return 'did not print JSON';
   }
   const { data, error } = outputSchema.safeParse(document);

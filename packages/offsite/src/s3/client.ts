@@ -140,6 +140,7 @@ export class Client {
     const { signal, attempts } = this.options;
     if (isOffsiteError(error) && error.retryable && attempt < attempts) {
       const backoffMs = Math.min(backoffMsFirst * 3 ** (attempt - 1), backoffMsMax);
+      // Only an abort rejects the sleep, and its reason is thrown below.
       await sleep(backoffMs * (0.5 + Math.random()), undefined, { signal }).catch(() => {});
       if (!signal?.aborted) return;
     }

@@ -70,6 +70,7 @@ export async function exchange(agent: Agent, http: HttpRequest, limits: TimeLimi
   if (limits.signal?.aborted) cancel();
   outgoing.setTimeout(limits.idleMs, () => end(timeout('the server did not respond for', limits.idleMs)));
   outgoing.on('error', (error) => end(isOffsiteError(error) ? error : connectionError(error)));
+  // The request's error event or the response reports a failed send.
   send(outgoing, body, asksFirst, ended.signal).catch(() => {});
 
   const [incoming] = (await once(outgoing, 'response', { signal: ended.signal }).catch(() => {

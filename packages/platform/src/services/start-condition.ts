@@ -5,6 +5,7 @@
  * was rolled back.
  */
 import { dirname, join } from 'node:path';
+import { ignoreErrors } from '../errors/ignore-errors.js';
 import { FileError } from '../files/file-error.js';
 import type { Files } from '../files/files.js';
 import { currentBootId } from '../process/processes.js';
@@ -47,7 +48,7 @@ export function diskVerifiedText({ bootId, mark }: DiskVerified): string {
 
 /** Reads the disk verification file. Returns undefined if it is missing or unreadable. */
 export async function readDiskVerified(files: Files, path: string): Promise<DiskVerified | undefined> {
-  const text = await files.readText(path, diskVerifiedBytesMax).catch(() => undefined);
+  const text = await files.readText(path, diskVerifiedBytesMax).catch(ignoreErrors(FileError));
   if (text === undefined) return undefined;
   const [bootId = '', line = '', sum = '', pid = ''] = text.split('\n');
   const mark = parseWalMark(line);
@@ -80,6 +81,7 @@ export async function startCondition(
   const walDir = walDirectory(unit);
   const wal = await hasWal(files, walDir);
   if (wal === true) {
+    // Any failure to verify the WAL blocks the start.
     return verified?.mark === undefined || (await isSameLog(files, unit, verified.mark).catch(() => false))
       ? { kind: 'met', because: 'wal' }
       : {

@@ -3,6 +3,8 @@
  * one start without the agent, on exactly the WAL that etcd left.
  */
 import { dirname, join } from 'node:path';
+import { ignoreErrors } from '../errors/ignore-errors.js';
+import { FileError } from '../files/file-error.js';
 import type { Files } from '../files/files.js';
 import { WalChecksum } from './wal-checksum.js';
 
@@ -21,7 +23,8 @@ export async function contradictsStopMark(
   { diskVerifiedFile, walDir }: { readonly diskVerifiedFile: string; readonly walDir: string },
   bootId: string,
 ): Promise<boolean> {
-  const text = await files.readText(stopFiles(diskVerifiedFile).mark).catch(() => '');
+  // An unreadable mark proves nothing, and must not skip the caller's other WAL checks.
+  const text = (await files.readText(stopFiles(diskVerifiedFile).mark).catch(ignoreErrors(FileError))) ?? '';
   const [boot, , sum, segment] = text.trim().split(' ');
   if (boot !== bootId || segment === undefined) return false;
   const path = join(walDir, segment);

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { linuxFiles } from '@etcd-agent/platform';
+import { FileError, linuxFiles } from '@etcd-agent/platform';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { listSegments } from './layout.js';
 import { SegmentStore } from './segment-store.js';
@@ -59,4 +59,21 @@ it('low disk space pauses the archive without deleting a segment', async () => {
   await withFree(1e9);
   await expect(withFree(1e9 - 1)).rejects.toThrow('minFreeBytes need');
   expect(await remaining()).toEqual(['10,20,30', '10,20,30']);
+});
+
+const failNextRead = (code: string) =>
+  vi.spyOn(linuxFiles, 'readRange').mockRejectedValueOnce(new FileError('read', dir, code, code));
+
+it('a temporary lack of file descriptors leaves no gap in the archive', async () => {
+  const segment = store.current[1]!;
+  failNextRead('EMFILE');
+  await expect(store.read(segment)).rejects.toThrow('EMFILE');
+  expect(store.unbrokenAfter(30)).toBe(0);
+  expect(await store.read(segment)).toBeDefined();
+});
+
+it.each(['ENOENT', 'EIO'])('a segment that fails with %s becomes a gap', async (code) => {
+  failNextRead(code);
+  expect(await store.read(store.current[1]!)).toBeUndefined();
+  expect(store.unbrokenAfter(30)).toBe(20);
 });

@@ -7,6 +7,7 @@ import {
   type Segment,
   type SegmentName,
 } from '@etcd-agent/etcd';
+import { FileError } from '@etcd-agent/platform';
 import { sizeText } from '@etcd-agent/protocol';
 import type { ArchiveHost } from './archive-host.js';
 import { type Base, ensureDirectory, listHistories, listSegments, readWhole, segmentPath } from './layout.js';
@@ -56,9 +57,15 @@ export class SegmentStore {
     return store;
   }
 
-  /** Returns undefined if the file is missing or damaged. That becomes a gap, so that it cannot block later uploads. */
+  /**
+   * Returns undefined if the file is missing or damaged. That becomes a gap, so that it cannot block later uploads.
+   * Throws a transient error, such as EMFILE, so that the upload is retried.
+   */
   async read(segment: StoredSegment): Promise<Uint8Array | undefined> {
-    const data = await readWhole(this.pathOf(segment), this.host.files).catch(() => undefined);
+    const data = await readWhole(this.pathOf(segment), this.host.files).catch((error: unknown) => {
+      if (error instanceof FileError && !error.retryable) return undefined;
+      throw error;
+    });
     if (data !== undefined && isSegmentIntact(data)) return data;
     if (!this.current.includes(segment)) return undefined;
     this.current.splice(this.current.indexOf(segment), 1);

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { type IndexRange, segmentName } from '@etcd-agent/etcd';
 import { isOffsiteError } from '@etcd-agent/offsite/formats';
+import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import * as z from 'zod';
 import { StateFile } from '../../../host/state/state-file.js';
 import type { ArchiveHost } from './archive-host.js';
@@ -123,6 +124,6 @@ export class SegmentUploader {
     if (text === this.saved.text || this.host.clock.monotonicMs() - this.saved.atMs < saveMs) return;
     this.saved = { atMs: this.host.clock.monotonicMs(), text };
     // A full disk must not stop the uploads.
-    await this.file.save(this.progress).catch(() => {});
+    await this.file.save(this.progress).catch(ignoreErrors(FileError));
   }
 }

@@ -233,6 +233,7 @@ export class Follower {
 
   private async poll(what: string, isDone: () => Promise<boolean>): Promise<void> {
     const untilMs = performance.now() + this.etcd.stepMsMax;
+    // Requests fail in many ways while etcd starts. Its exit or the timeout reports a lasting failure.
     for (let delayMs = 10; !(await isDone().catch(() => false)); delayMs = Math.min(2 * delayMs, 100)) {
       const reason = this.etcd.exitReason() ?? (performance.now() > untilMs ? 'timed out' : undefined);
       if (reason !== undefined) throw new Error(`the temporary etcd did not ${what}: ${reason}`);

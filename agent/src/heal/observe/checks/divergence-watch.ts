@@ -73,6 +73,7 @@ export class DivergenceWatch {
   private async updateRecord({ me, matchedMs }: Poll, skipsPermissions: boolean): Promise<void> {
     const { files, paths, log } = this.host;
     if (this.unverifiedId === undefined) {
+      // Any read failure counts as a recorded alarm, which is the safe assumption.
       const text = await optionalText(files, paths.uncheckedAlarm).catch(() => me.clusterId);
       this.storedId = text?.trim() ?? '';
       this.unverifiedId = this.storedId;

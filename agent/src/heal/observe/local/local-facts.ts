@@ -14,7 +14,7 @@ import {
   WalTailReader,
 } from '@etcd-agent/etcd';
 import { keyMatches, readCertificate } from '@etcd-agent/pki';
-import { FileError, type Files, type ServiceState } from '@etcd-agent/platform';
+import { FileError, type Files, ignoreErrors, type ServiceState } from '@etcd-agent/platform';
 import type { MemberSpec, Position } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { memoizeByText } from '../../../host/memoize-by-text.js';
@@ -251,7 +251,7 @@ export async function findTempDatabaseFile(
   { files }: Pick<AgentHost, 'files'>,
   dataDir: string,
 ): Promise<string> {
-  const names = await files.list(join(dataDir, 'member', 'snap')).catch((): readonly string[] => []);
+  const names = (await files.list(join(dataDir, 'member', 'snap')).catch(ignoreErrors(FileError))) ?? [];
   return names.find((name) => /^db\.tmp|^tmp\d|\.snap\.db$/.test(name)) ?? '';
 }
 

@@ -68,6 +68,7 @@ export async function backupState({ stateDir, progress, cancellation }: CommandC
 }
 
 export async function backupVerify(context: CommandContext, flags: Options<'backup verify'>): Promise<View> {
+  // Verification must work however the local state is damaged, because the backup exists for that case.
   const local = await openCluster(context.stateDir).catch(() => undefined);
   const s3 = local?.topology.snapshots?.s3;
   const credentialsFile = flags.credentialsFile ?? s3?.stateCredentialsFile ?? s3?.credentialsFile;

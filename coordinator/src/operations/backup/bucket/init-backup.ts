@@ -2,6 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { statePrefix } from '@etcd-agent/offsite/formats';
+import { ignoreErrors } from '@etcd-agent/platform';
 import type { S3Settings } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
@@ -39,7 +40,7 @@ export async function initBackup(
   return state.whileLocked('coordinator backup init', async () => {
     const existing = await readBackupKey(state);
     if (existing !== undefined) {
-      const given = await readRecoveryFile(recoveryFile).catch(() => undefined);
+      const given = await readRecoveryFile(recoveryFile).catch(ignoreErrors(Failure));
       if (given?.recipient === existing.recipient && !rotate)
         return { cluster, outcome: 'unchanged', recipient: existing.recipient };
       if (!rotate)

@@ -7,6 +7,7 @@ import {
   parseRecoveryFile,
   type Recovery,
 } from '@etcd-agent/offsite/formats';
+import { missingAsUndefined } from '@etcd-agent/platform';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import { readPipeOnce } from '../../../cluster/secrets/read-once.js';
@@ -42,6 +43,7 @@ export function safekeepingNotes(file: string): string[] {
 /** Throws Failure if a recovery file cannot or must not be created at this path. The state directory need not exist. */
 export async function checkNewRecoveryFile(file: string, stateDir: string): Promise<void> {
   const next = 'choose another path for --recovery-file';
+  // Either path may not exist yet. The checks below report an inaccessible directory.
   const real = async (path: string) => `${await realpath(path).catch(() => resolve(path))}${sep}`;
   if ((await real(dirname(file))).startsWith(await real(stateDir)))
     throw new Failure({
@@ -50,7 +52,10 @@ export async function checkNewRecoveryFile(file: string, stateDir: string): Prom
       cause: 'the file must survive the loss of the state directory',
       next,
     });
-  if (await lstat(resolve(file)).catch(() => undefined))
+  const existing = await lstat(resolve(file))
+    .catch(missingAsUndefined)
+    .catch((error) => Promise.reject(cannotWrite(file, error)));
+  if (existing !== undefined)
     throw new Failure({
       exit: 'refused',
       what: `${file} already exists`,

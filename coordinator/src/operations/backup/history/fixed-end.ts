@@ -1,4 +1,7 @@
 /** Turns `--until end` into a position in the hosts' log, which means the same state after further writes. */
+
+import { ignoreErrors } from '@etcd-agent/platform';
+import { Fault, LinkError } from '@etcd-agent/protocol';
 import type { LogPosition } from '../../../base/log-position.js';
 import type { Reached } from '../../../cluster/link/connect.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
@@ -30,7 +33,7 @@ export async function fixedEnd(
   // The replay reports an agent that fails.
   const found = await link
     .call('history.resolve', { history: best.history, atMs }, queryMsMax)
-    .catch(() => undefined);
+    .catch(ignoreErrors(Fault, LinkError));
   if (found?.kind !== 'resolved') return undefined;
   return { position: { revision: found.sample.revision, index: found.sample.minIndex }, atMs, problems };
 }

@@ -2,8 +2,8 @@
 
 import { stat } from 'node:fs/promises';
 import { isOffsiteError } from '@etcd-agent/offsite/formats';
-import { sha256OfFile } from '@etcd-agent/platform';
-import { historyLimits, sizeText, snapshotBytesMax } from '@etcd-agent/protocol';
+import { ignoreErrors, sha256OfFile } from '@etcd-agent/platform';
+import { Fault, historyLimits, LinkError, sizeText, snapshotBytesMax } from '@etcd-agent/protocol';
 import { runAgain } from '../../../base/advice/retry.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
@@ -61,7 +61,7 @@ export async function replayFromBucket(
       const target = point.target === 'end' ? end : point.target;
       return { ...replayed, link, base: argument, point: { ...point, target }, warnings };
     } finally {
-      await link.call('snapshot.forget', { sha256 }).catch(() => {});
+      await link.call('snapshot.forget', { sha256 }).catch(ignoreErrors(Fault, LinkError));
     }
   };
   return withPlaintext(context, joinedSegments(source, read), (logPath) =>

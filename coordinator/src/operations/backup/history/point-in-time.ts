@@ -1,4 +1,7 @@
 /** Turns `--until` into an ordinary snapshot, from the hosts' archives if possible and otherwise from the bucket. */
+
+import { ignoreErrors } from '@etcd-agent/platform';
+import { Fault, LinkError } from '@etcd-agent/protocol';
 import { pinArgument, pinOption } from '../../../base/advice/coordinator.js';
 import { runAgain } from '../../../base/advice/retry.js';
 import type { CommandContext } from '../../../base/context.js';
@@ -58,7 +61,7 @@ export function withPointInTime<T>(
       );
     return withPlaintext(context, { ...storedOnAgent(link, snapshot), name }, async (path) => {
       // A restore must send its own copy, because this one is deleted when the connection closes.
-      await link.call('snapshot.forget', { sha256: snapshot.sha256 }).catch(() => {});
+      await link.call('snapshot.forget', { sha256: snapshot.sha256 }).catch(ignoreErrors(Fault, LinkError));
       for (const each of reached.links) each.close();
       const until = {
         ...resolvedUntil(request.until, revision, point),

@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { join, resolve } from 'node:path';
-import { FileError, linuxFiles, modifiedAt, sha256OfFile } from '@etcd-agent/platform';
+import { FileError, ignoreErrors, linuxFiles, modifiedAt, sha256OfFile } from '@etcd-agent/platform';
 import { sizeText } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusals } from '../../../base/advice/refusals.js';
@@ -110,7 +110,7 @@ async function requireDirectory(to: string): Promise<string> {
 async function removeAbandoned(directory: string, partials: readonly string[]): Promise<void> {
   for (const path of partials.map((name) => join(directory, name))) {
     // Another run may finish its download at any time.
-    const modified = await modifiedAt(path).catch(() => undefined);
+    const modified = await modifiedAt(path).catch(ignoreErrors(FileError));
     if (modified !== undefined && Date.now() - modified.getTime() > abandonedAfterMs)
       await linuxFiles.remove(path);
   }

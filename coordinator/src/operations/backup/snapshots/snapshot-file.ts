@@ -23,6 +23,7 @@ import { Failure } from '../../../base/failure.js';
 import { localDisk } from '../../../base/local-disk.js';
 import { system } from '../../../base/system.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
+import { statIfExists } from './stat-if-exists.js';
 
 /** The longest time that reads keep the event loop from serving connections and signals. */
 const blockMsMax = 20;
@@ -47,7 +48,7 @@ export async function checkSnapshotFile(
   look: (chunk: Uint8Array) => void = () => {},
 ): Promise<SnapshotFile> {
   const path = resolve(file);
-  const status = await localDisk.stat(path).catch(() => undefined);
+  const status = await statIfExists(path);
   if (status?.isDirectory() === true)
     throw new Failure({
       exit: 'usage',

@@ -1,9 +1,9 @@
 /** Saves a snapshot, preferably from a follower, and verifies it with a test restore on an agent. */
 import { basename, dirname, resolve } from 'node:path';
+import { ignoreErrors } from '@etcd-agent/platform';
 import { sizeText } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
-import { localDisk } from '../../../base/local-disk.js';
 import { byPercent, type Progress } from '../../../base/progress.js';
 import { system } from '../../../base/system.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
@@ -12,6 +12,7 @@ import { type SavedSnapshotEntry, tryUpdateSnapshotIndex } from '../../../store/
 import { findSource } from './find-source.js';
 import { type Source, sourceRoleLabels } from './plan/pick-source.js';
 import { saveSnapshot } from './save-snapshot.js';
+import { statIfExists } from './stat-if-exists.js';
 import { testRestoreFromFile } from './test-restore-on-agent.js';
 
 /** Interval between progress reports, in percentage points. */
@@ -93,8 +94,9 @@ export async function snapshotTarget(
 ): Promise<{ directory: string; nameOf: (revision: string) => string }> {
   const path = file === undefined ? undefined : resolve(file);
   const [at, status] = await Promise.all([
-    path === undefined ? undefined : statusOf(path),
-    statusOf(path === undefined ? directory : dirname(path)),
+    // If only the file is inaccessible, writing it reports the error.
+    path === undefined ? undefined : statIfExists(path).catch(ignoreErrors(Failure)),
+    statIfExists(path === undefined ? directory : dirname(path)),
   ]);
   // If the path is a directory, save the snapshot there under a generated name.
   if (path !== undefined && at?.isDirectory() === true)
@@ -122,8 +124,4 @@ function named(cluster: string): (revision: string) => string {
     .toISOString()
     .replace(/[-:]|\.\d+/g, '')}`;
   return (revision) => `${cluster}-${time}-rev${revision}.snapshot.db`;
-}
-
-function statusOf(path: string) {
-  return localDisk.stat(path).catch(() => undefined);
 }

@@ -2,7 +2,16 @@
  * Runs a test restore on an agent, because etcd may not be installed on the coordinator's host. The file is uploaded,
  * tested and then removed from the agent.
  */
-import { Fault, limits, type SnapshotContent, type StoredSnapshot, sizeText } from '@etcd-agent/protocol';
+
+import { ignoreErrors } from '@etcd-agent/platform';
+import {
+  Fault,
+  LinkError,
+  limits,
+  type SnapshotContent,
+  type StoredSnapshot,
+  sizeText,
+} from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { Failure } from '../../../base/failure.js';
 import { byPercent, type Progress } from '../../../base/progress.js';
@@ -92,7 +101,7 @@ async function tryOn(link: NodeLink, file: SnapshotFile, progress: Progress): Pr
     const { verified } = await verifyStored(link, file, progress);
     return verified!.content;
   } finally {
-    await link.call('snapshot.forget', { sha256: file.sha256 }).catch(() => {});
+    await link.call('snapshot.forget', { sha256: file.sha256 }).catch(ignoreErrors(Fault, LinkError));
   }
 }
 
@@ -117,6 +126,7 @@ export async function verifySnapshotFile(
   on: string | undefined,
   progress: Progress,
 ) {
+  // This only picks a preferred node. A test restore needs neither a running etcd nor its credentials.
   const rather = on ?? (await findSource(cluster, undefined).catch(() => undefined))?.name;
   const tried = await testRestoreFromFile(cluster, path, { on, rather }, progress);
   const verified = { at: new Date().toISOString(), on: tried.on, content: tried.content };

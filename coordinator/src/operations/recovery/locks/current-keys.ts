@@ -34,6 +34,7 @@ export class CurrentKeys {
       nodeAddresses.map(({ clientURL }) => etcdNetwork.connectKeys({ ...connection, endpoint: clientURL })),
     );
     const probes = clients.map((client) => client.read(Buffer.from(ownKeyPrefix)).then(() => client));
+    // Rejects only if every probe fails, which `problem` reports.
     const serving = await Promise.any(probes).catch(() => undefined);
     for (const client of clients) if (client !== serving) client.close();
     return new CurrentKeys(serving);

@@ -110,7 +110,10 @@ export async function bucketOverview(
     const { readDescription } = await import('@etcd-agent/offsite');
     const [bucket, ours] = [open(limits), await clusterIdentity(cluster)];
     const described = snapshots.slice(0, describedMax).map(async (snapshot): Promise<ListedSnapshot> => {
-      const description = await readDescription(bucket, ours.name, snapshot.name).catch(() => null);
+      const description = await readDescription(bucket, ours.name, snapshot.name).catch((error: unknown) => {
+        if (isOffsiteError(error)) return null;
+        throw error;
+      });
       if (description === null) return { ...snapshot, description };
       return { ...snapshot, description, ofThisCluster: !isFromOtherCluster(description, ours) };
     });

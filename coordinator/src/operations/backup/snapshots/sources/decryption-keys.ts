@@ -3,6 +3,7 @@ import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import {
   type Destination,
+  isOffsiteError,
   lastRecoveryText,
   parseIdentities,
   parseRecoveryFile,
@@ -56,7 +57,8 @@ export async function readDecryptionKeys(
 function destinationIn(text: string, file: string): Destination | undefined {
   try {
     return parseRecoveryFile(lastRecoveryText(text), file).destination;
-  } catch {
+  } catch (error) {
+    if (!isOffsiteError(error)) throw error;
     return undefined;
   }
 }

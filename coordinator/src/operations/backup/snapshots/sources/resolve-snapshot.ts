@@ -66,6 +66,7 @@ async function locateEncryptedFile(
   path: string,
   recoveryFile: string | undefined,
 ): Promise<LocatedSnapshot | undefined> {
+  // An unreadable file is treated as unencrypted, so that checkSnapshotFile reports the error.
   const status = await localDisk.stat(path).catch(() => undefined);
   if (status?.isFile() !== true) return undefined;
   if ((await text(localDisk.createReadStream(path, { end: magic.length - 1 })).catch(() => '')) !== magic)
