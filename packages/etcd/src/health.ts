@@ -35,14 +35,7 @@ export interface VerdictInputs {
   readonly isStale?: boolean;
   /** Whether an adoption has taken only some nodes. The health of the other members is then unknown. */
   readonly isTaking?: boolean;
-  /** Whether an interrupted change has left the cluster partly changed. */
-  readonly isUnfinished?: boolean;
-  readonly writesFail?: boolean;
-  /** True if a restore changed the authentication settings and the operator has not yet confirmed the change. */
-  readonly authChanged?: boolean;
   readonly tlsHidesQuorum?: boolean;
-  /** Whether a TLS failure or CA mismatch requires operator action. */
-  readonly trustDiffers?: boolean;
   readonly snapshotsOverdue?: boolean;
   readonly archiveDegraded?: boolean;
   readonly diskSpaceLow?: boolean;
@@ -81,8 +74,7 @@ export function verdictOf(inputs: VerdictInputs): Verdict {
     !inputs.anySlow &&
     !inputs.isOnlySlow &&
     !inputs.diskSpaceLow;
-  if (healthy === voters && inputs.isUnfinished !== true)
-    return isWhole && !inputs.writesFail && !inputs.authChanged && !inputs.trustDiffers ? 'ok' : 'degraded';
+  if (healthy === voters) return isWhole ? 'ok' : 'degraded';
   if (healthy >= quorum(voters)) return 'degraded';
   if (inputs.tlsHidesQuorum === true) return 'identity';
   // A linearizable read needs a quorum, so one member that serves reads is proof of it.
