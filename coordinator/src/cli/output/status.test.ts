@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { clusterStatus } from '../../cluster/status/cluster-status.js';
 import { rotationLines } from '../../cluster/status/security/rotation.js';
 import { atStage } from '../../store/ca/plan/rotation-stages.js';
-import { peerView } from '../../testing/healing.js';
+import { healStatusOf, peerView } from '../../testing/healing.js';
 import { statusFactsOf } from '../../testing/status-facts.js';
-import { statusNotes, statusPage } from './status.js';
+import { statusDocument, statusNotes, statusPage } from './status.js';
 
 const silent = { agent: 'up', agentForMs: 0, etcd: 'silent', etcdForMs: 60_000 } as const;
 
@@ -44,3 +44,16 @@ test('before a bootstrap, the "adopt take" command is suggested only if etcd alr
   expect(first('active')).toMatch(/ adopt take$/);
   expect(first('inactive')).toMatch(/ bootstrap$/);
 });
+
+test.each([true, false])(
+  'an unfinished restore can be undone, unless it is part of a rebuild (rebuild: %s)',
+  (isRebuildRestore) => {
+    const waiting = [{ rule: 'operation', reason: 'a restore is in progress', evidence: {} }];
+    const facts = statusFactsOf({ report: (node) => ({ healing: healStatusOf(node, { waiting }) }) });
+    const status = clusterStatus({ ...facts, isRebuildRestore });
+    for (const output of [statusNotes(status).join(), JSON.stringify(statusDocument(status))]) {
+      expect(output).toContain('restore --resume');
+      expect(output.includes('restore undo')).toBe(!isRebuildRestore);
+    }
+  },
+);

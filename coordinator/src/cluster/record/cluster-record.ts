@@ -1,7 +1,7 @@
 /** Saves the active topology and the cluster record, which stores the IDs, members and configuration generation. */
 import { randomBytes, randomUUID } from 'node:crypto';
 import { previousClustersMax } from '@etcd-agent/protocol';
-import type { ClusterRecord } from '../../store/state/records.js';
+import { type ClusterRecord, clusterRecordSchema } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import { expectedIds } from '../../store/topology/node-addresses.js';
 import type { TopologyReading } from '../../store/topology/read.js';
@@ -60,6 +60,12 @@ export async function saveClusterRecord(
 /** Returns the name of the file that holds the cluster record as it was before `operation`. */
 export function recordFileBefore(operation: string): string {
   return `bootstrap.before-${operation}.json`;
+}
+
+/** Whether the operation follows `rebuild`, so that the hosts have no previous data. */
+export async function isOnNewHosts(state: StateDir, operation: string): Promise<boolean> {
+  const before = await state.json(clusterRecordSchema, recordFileBefore(operation));
+  return before !== undefined && before.completedAt === undefined;
 }
 
 /** Saves the active topology and copies of the cfssl files it references. */

@@ -16,6 +16,7 @@ import { withPeerErrors } from '../agents/peer-tls.js';
 import { type AuthDrift, authDrift } from '../auth/auth-drift.js';
 import { findMemberEntry } from '../members/plan/member-states.js';
 import { type ClusterView, viewCluster } from '../members/probe-members.js';
+import { isOnNewHosts } from '../record/cluster-record.js';
 import { wantedNodes } from '../record/finished-record.js';
 import { type Cluster, readClusterRecord } from '../record/open-cluster.js';
 import { scheduleHistory, uploadFacts } from './backups/gather-uploads.js';
@@ -41,6 +42,8 @@ export interface StatusFacts {
   /** Set if the cluster was changed from another copy of the state directory, leaving this copy out of date. */
   readonly stale: { readonly generation: number; readonly agentGeneration: number } | undefined;
   readonly unfinished: UnfinishedChange | undefined;
+  /** Whether the restore in progress is part of a rebuild. */
+  readonly isRebuildRestore: boolean;
   readonly authDrift?: AuthDrift | undefined;
   readonly v2?: HardeningFacts['v2'];
   /** Undefined if scheduled snapshots cannot be overdue. */
@@ -94,6 +97,8 @@ export async function gatherStatus(cluster: Cluster): Promise<StatusFacts> {
     rotation,
     certificates,
     unfinished,
+    isRebuildRestore:
+      record?.underWay !== undefined && (await isOnNewHosts(cluster.state, record.underWay.id)),
     knownCas,
     operatorRevoked,
   };

@@ -7,6 +7,7 @@ import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { withAgents } from '../../cluster/agents/ask-agents.js';
+import { isOnNewHosts } from '../../cluster/record/cluster-record.js';
 import { readLostCluster } from '../../cluster/record/finished-record.js';
 import { type Cluster, readCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
 import { MemoryState } from '../../store/state/memory-state.js';
@@ -14,7 +15,7 @@ import type { ClusterRecord } from '../../store/state/records.js';
 import { StateDir } from '../../store/state/state-dir.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { inspectHosts } from '../converge/inspect-hosts.js';
-import { isOnNewHosts, readStartedWith } from '../recovery/from-snapshot/record.js';
+import { readStartedWith } from '../recovery/from-snapshot/record.js';
 import {
   forgetHosts,
   forgetSteps,

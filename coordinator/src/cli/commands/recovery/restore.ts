@@ -6,6 +6,7 @@ import { nextStep } from '../../../base/advice/next-step.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure, type Remedy } from '../../../base/failure.js';
 import type { View } from '../../../base/view.js';
+import { isOnNewHosts } from '../../../cluster/record/cluster-record.js';
 import { isUndoing } from '../../../cluster/record/finished-record.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { type AfterSnapshot, archivedAfter } from '../../../operations/backup/history/after-snapshot.js';
@@ -23,11 +24,7 @@ import {
   requireSameExact,
   type StartedWith,
 } from '../../../operations/recovery/from-snapshot/plan/rerun.js';
-import {
-  bootstrappedRecord,
-  isOnNewHosts,
-  readStartedWith,
-} from '../../../operations/recovery/from-snapshot/record.js';
+import { bootstrappedRecord, readStartedWith } from '../../../operations/recovery/from-snapshot/record.js';
 import {
   type RestorableFile,
   readRestorable,

@@ -72,7 +72,13 @@ function repairAdvice({
       // That advice would discard history, or suggest a quota that is based on the previous one.
       .filter(({ situation }) => missedQuota === undefined || !aboutQuota.includes(situation))
       .map((each) => (quorum.healthy > 0 ? forClusterWithQuorum(each) : each))
+      .map((each) => (facts.isRebuildRestore ? withoutRollback(each) : each))
   );
+}
+
+/** New hosts have no previous data to roll back to, so only the first step, which resumes the restore, applies. */
+function withoutRollback(advice: SharedAdvice): SharedAdvice {
+  return advice.situation === 'operation' ? { ...advice, steps: advice.steps.slice(0, 1) } : advice;
 }
 
 export function checkWebhook({ facts: { webhook } }: ClusterSummary): Finding {

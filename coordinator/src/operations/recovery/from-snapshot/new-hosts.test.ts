@@ -1,9 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { Failure } from '../../../base/failure.js';
-import { recordFileBefore } from '../../../cluster/record/cluster-record.js';
+import { isOnNewHosts, recordFileBefore } from '../../../cluster/record/cluster-record.js';
 import { bootstrappedTestCluster } from '../../../testing/fake-agents.js';
-import { isOnNewHosts } from './record.js';
 import { type OperationContext, restoreCommand, runOperation } from './run-operation.js';
 
 test('a restore counts as being on new hosts, with no previous data, only if the cluster that it replaces never finished bootstrap', async () => {

@@ -127,12 +127,6 @@ export async function recordBefore(state: StateDir, operation: string): Promise<
   });
 }
 
-/** Whether the operation follows `rebuild`, so that the hosts have no previous data. */
-export async function isOnNewHosts(state: StateDir, operation: string): Promise<boolean> {
-  const before = await state.json(clusterRecordSchema, recordFileBefore(operation));
-  return before !== undefined && before.completedAt === undefined;
-}
-
 /** Reads the cluster record, even if an operation is in progress. Throws Failure if bootstrap has not finished. */
 export async function bootstrappedRecord(state: StateDir): Promise<ClusterRecord> {
   const record = await readClusterRecord(state);

@@ -20,7 +20,7 @@ import { followTask } from '../../../cluster/link/follow-task.js';
 import { enrolledNodes } from '../../../cluster/link/node-records.js';
 import { dispensableNodes } from '../../../cluster/members/plan/operation-quorum.js';
 import type { ClusterView } from '../../../cluster/members/probe-members.js';
-import { saveClusterRecord } from '../../../cluster/record/cluster-record.js';
+import { isOnNewHosts, saveClusterRecord } from '../../../cluster/record/cluster-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { publish, publishToAll } from '../../../cluster/specs/publish-specs.js';
 import { specDigests } from '../../../cluster/specs/specs.js';
@@ -28,7 +28,7 @@ import type { Operation } from '../../../store/audit/operation.js';
 import type { ClusterRecord, EtcdPrograms } from '../../../store/state/records.js';
 import { checkMembers } from './check-members.js';
 import { distributeLatestSnapshot } from './quarantine-snapshot.js';
-import { isOnNewHosts, withOperationCleared } from './record.js';
+import { withOperationCleared } from './record.js';
 
 /**
  * The commands that resume an interrupted operation. The cluster record stores one of them, and nothing else in it
