@@ -19,6 +19,7 @@ let plane: ControlPlane;
 const before: Record<string, string[]> = {};
 const columns =
   'K:.kind,N:.metadata.name,U:.metadata.uid,O:.metadata.ownerReferences[*].uid,D:.metadata.deletionTimestamp,V:.data.password';
+const expireLease = `kubectl patch -n kube-system lease kube-controller-manager -p '{"spec":{"leaseDurationSeconds":1}}'`;
 const output = async (script: string) => (await plane.must(script)).stdout;
 const compact = () => plane.must('coordinator compact --yes');
 const logOf = async (args: string) =>
@@ -155,11 +156,24 @@ describe.runIf(needs('root', 'kube-apiserver', 'kube-controller-manager', 'kubec
   });
 
   test('the controllers work after a whole restore --until', async () => {
-    await plane.must('kubectl delete deploy web -n shop');
-    const [{ revision }] = await logOf('/registry/deployments/shop/web --limit 1');
+    await plane.must('kubectl delete secret login -n shop');
+    const [{ revision }] = await logOf('/registry/secrets/shop/login --limit 1');
     await plane.must(`coordinator restore --until ${revision - 1} --yes --confirm playground`);
     await plane.eventually('kubectl scale deploy web -n shop --replicas=3');
     await plane.eventually('[ $(kubectl get pods -n shop | grep -c ^web-) = 3 ]');
+    expect(await objectsIn('shop')).toEqual(before.shop);
+  });
+
+  test('a whole restore keeps the dependents of a deleted owner if the controller manager is stopped as advised', async () => {
+    await plane.must(`coordinator snapshot save before.db
+      kubectl delete deploy web -n shop --cascade=foreground --timeout=4m`);
+    await plane.stopControllers();
+    const restored = await plane.run('coordinator restore before.db --yes --confirm playground');
+    expectExit(restored, 0, 'warning: stop kube-controller-manager');
+    await plane.eventually('kubectl scale deploy web -n shop --replicas=4');
+    await plane.eventually(expireLease);
+    plane.startControllers();
+    await plane.eventually('[ $(kubectl get pods -n shop | grep -c ^web-) = 4 ]');
     expect(await objectsIn('shop')).toEqual(before.shop);
   });
 
@@ -169,9 +183,7 @@ describe.runIf(needs('root', 'kube-apiserver', 'kube-controller-manager', 'kubec
     await plane.eventually('kubectl get ns stuck -o yaml | grep SomeFinalizersRemain');
     expectExit(await plane.run(command), 6, 'the Kubernetes controller manager is running');
     await plane.stopControllers();
-    await plane.must(
-      `kubectl patch -n kube-system lease kube-controller-manager -p '{"spec":{"leaseDurationSeconds":1}}'`,
-    );
+    await plane.must(expireLease);
     expectExit(await plane.run(command), 0, 'start kube-controller-manager again');
     plane.startControllers();
     await plane.eventually('kubectl get pods -n stuck | grep ^web-');

@@ -115,10 +115,13 @@ describe('a restore', () => {
     const snapshot = { ...facts().snapshot, isKubernetes: true };
     const raised = restores(facts());
     expect(raised).toMatchObject({ bumpRevision: 1_000_000_020, goesBack: false });
-    expect(raised.warnings.join()).not.toMatch(/goes back/);
+    expect(raised.warnings.join()).not.toMatch(/goes back|kube/);
     expect(restores(facts({ snapshot, bumpRevision: 0 }))).toMatchObject({
       goesBack: true,
-      warnings: [expect.stringMatching(/goes back from 120 to 100 \(omit --bump-revision.*Kubernetes data/)],
+      warnings: [
+        expect.stringMatching(/goes back from 120 to 100 \(omit --bump-revision.*Kubernetes data/),
+        expect.stringContaining('stop kube-controller-manager'),
+      ],
     });
     expect(restores(facts({ canBump: false }))).toMatchObject({
       bumpRevision: 0,

@@ -97,6 +97,10 @@ export interface RestorePlan {
 /** Headroom for the data directory, its first WAL segment and other files on the same disk. */
 const reserveBytes = 128 * 1024 ** 2;
 
+/** A higher revision does not help: the collector caches absent owners, and each resource is relisted separately. */
+const garbageCollectorWarning =
+  'stop kube-controller-manager on every control plane node until the restore is complete; otherwise, its garbage collector can delete restored objects whose owners were deleted after the snapshot';
+
 export function planRestore(
   facts: RestoreFacts,
 ):
@@ -131,6 +135,7 @@ export function planRestore(
     losses: lossesOf(facts),
     warnings: [
       ...(goesBack ? [goesBackWarning(facts, revision, bumpRevision)] : []),
+      ...(facts.snapshot.isKubernetes ? [garbageCollectorWarning] : []),
       ...warningsOf(facts, nodes),
       ...overQuota.map(({ what, next }) => `${what}; after the restore, run: ${next}`),
     ],
