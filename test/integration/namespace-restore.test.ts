@@ -75,13 +75,16 @@ test('a deletion before the window is reported, and --from restores it', async (
   });
 });
 
-test('the undo of an object whose intact value is compacted names the time of its mark', async () => {
-  const key = '/tenant/a/configmaps/default/slow';
-  const { revision } = (await etcdctl(cluster, 'del', key)).header;
-  expectExit(
-    await cluster.coordinator(['data', 'restore', key, '--deleted', String(revision), '--yes']),
-    1,
-    '--until @1700000000',
-  );
+test('an undo skips only the object whose intact value is compacted, and names the time of its mark', async () => {
+  const prefix = '/tenant/a/configmaps/default/';
+  const intact = encodeObject('ConfigMap', 'intact');
+  await shop.put('configmaps/default/intact', intact);
+  const { revision } = (await etcdctl(cluster, 'del', '--prefix', prefix)).header;
+  const undo = (keys: string) =>
+    cluster.coordinator(['data', 'restore', keys, '--deleted', String(revision), '--yes']);
+  const advice = `${prefix}slow --until @1700000000`;
+  expectExit(await undo(`${prefix}slow`), 1, advice);
+  expectExit(await undo(prefix), 0, advice);
+  expect(await read('configmaps/default/intact')).toEqual(intact);
   expect(await read('configmaps/default/slow')).toBeUndefined();
 });

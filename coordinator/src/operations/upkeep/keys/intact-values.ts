@@ -5,24 +5,28 @@ import { Failure } from '../../../base/failure.js';
 import type { FailoverKeyClient } from './failover-key-client.js';
 import { type KeyPair, type LiveKey, stateOf } from './plan/restore-plan.js';
 
+const reason = 'Kubernetes marked for deletion before the last compaction';
+const commandsMax = 10;
+
 export function isMarked(value: Uint8Array): boolean {
   return kubernetes.markedMsOf(value) !== undefined;
 }
 
-/** A snapshot's keys have no `modRevision`, and must already have been read with `skipsUpdate`. */
+/**
+ * Omits an object whose intact value was compacted, and passes it to `onSkip`. A snapshot's keys have no `modRevision`,
+ * and must already have been read with `skipsUpdate`.
+ */
 export async function* withIntactValues(
   pairs: AsyncIterable<KeyPair>,
   reach: Pick<FailoverKeyClient, 'call'>,
-  prefix: string,
+  onSkip?: (marked: StoredKey) => void,
 ): AsyncGenerator<KeyPair> {
   for await (const pair of pairs) {
-    let source = pair.source!;
-    while (stateOf(pair) !== 'leased' && isMarked(source.value)) {
-      const previous = await previousValue(reach, source);
-      if (previous === undefined) throw markedFailure(source, prefix);
-      source = previous;
-    }
-    yield { ...pair, source };
+    let source = pair.source;
+    while (source !== undefined && stateOf(pair) !== 'leased' && isMarked(source.value))
+      source = await previousValue(reach, source);
+    if (source === undefined) onSkip?.(pair.source!);
+    else yield { ...pair, source };
   }
 }
 
@@ -42,11 +46,34 @@ async function previousValue(
   }
 }
 
-function markedFailure({ key, value }: StoredKey, prefix: string): Failure {
-  return new Failure({
-    exit: 'failed',
-    what: `Kubernetes marked ${keyText(key)} for deletion before the last compaction`,
-    cause: 'with that value, the object would be deleted again',
-    next: `${restoreCommand(prefix)} --until @${kubernetes.markedMsOf(value)! / 1_000} --dry-run   # the time of the mark`,
-  });
+/** Collects the objects that `withIntactValues` omits. */
+export class SkippedObjects {
+  count = 0;
+  private readonly commands: string[] = [];
+
+  add({ key, value }: StoredKey): void {
+    this.count += 1;
+    if (this.commands.length === commandsMax) return;
+    const markedSeconds = kubernetes.markedMsOf(value)! / 1_000;
+    this.commands.push(`${restoreCommand(keyText(key))} --until @${markedSeconds} --dry-run`);
+  }
+
+  warning(): string {
+    const more = this.count - this.commands.length;
+    return [
+      `skipping the objects that ${reason} (${this.count}); to restore them from the archive:`,
+      ...this.commands,
+      ...(more > 0 ? [`(${more} more)`] : []),
+    ].join('\n  ');
+  }
+
+  /** The error for a request that selects no other keys. */
+  failure(): Failure {
+    return new Failure({
+      exit: 'failed',
+      what: `found only objects that ${reason} (${this.count})`,
+      cause: 'with the marked value, an object would be deleted again',
+      next: this.commands.join('\n'),
+    });
+  }
 }

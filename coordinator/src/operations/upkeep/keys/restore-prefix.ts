@@ -13,7 +13,7 @@ import { isFromCluster } from '../../backup/snapshots/snapshot-file.js';
 import type { Change, Outline, Scope, Steps } from '../../runner/change.js';
 import type { FailoverKeyClient } from './failover-key-client.js';
 import { openKeyClient } from './failover-key-client.js';
-import { isMarked, withIntactValues } from './intact-values.js';
+import { isMarked, SkippedObjects, withIntactValues } from './intact-values.js';
 import {
   type Difference,
   keysAtRevision,
@@ -191,16 +191,19 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
     const oneKey = { from: this.ranges[0]!.from, end: keyAfter(this.ranges[0]!.from) };
     const { revision } = await reach.call((client) => client.count(oneKey, '0')).catch(fail);
     refuseFutureRevision(request, revision);
+    const skipped = new SkippedObjects();
     const difference = await progress.phase('Compare the keys', ({ note }) =>
       summarize(
-        this.pairs(reach, { revision, sourceRevision }),
+        this.pairs(reach, { revision, sourceRevision }, skipped),
         onceASecond((keys) => note(`${keys} keys`)),
         this.listsAllKeys,
       ).catch(fail),
     );
     const { missing, changed, identical, leased } = difference.counts;
-    if (missing + changed + identical + leased === 0) throw noKeysFailure(request);
+    if (missing + changed + identical + leased === 0)
+      throw skipped.count > 0 ? skipped.failure() : noKeysFailure(request);
     const warnings = [
+      ...(skipped.count > 0 ? [skipped.warning()] : []),
       ...(backend === undefined || isFromCluster(backend, cluster.nodeAddresses)
         ? []
         : ['the snapshot is from another cluster, or predates an address change']),
@@ -216,6 +219,7 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
   private async *pairs(
     reach: FailoverKeyClient,
     { revision, sourceRevision }: Pick<Comparison, 'revision' | 'sourceRevision'>,
+    skipped?: SkippedObjects,
   ): AsyncGenerator<KeyPair> {
     const { deleted } = this.request;
     for (const whole of this.ranges) {
@@ -232,7 +236,9 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
         const after =
           (this.snapshotAfter ?? this.snapshot)?.keys(range) ??
           keysAtRevision(reach, range, deleted.lastRevision);
-        yield* withIntactValues(pairDeletedKeys(source, after, live), reach, this.request.prefix);
+        yield* withIntactValues(pairDeletedKeys(source, after, live), reach, (marked) =>
+          skipped?.add(marked),
+        );
       }
     }
   }
