@@ -21,7 +21,7 @@ export default {
       project: ['src/**/*.ts!', '!src/**/{testing,testdata,real-etcd}/**!', '!src/**/*.test.ts!'],
     },
     coordinator: {
-      entry: ['src/main.ts!', 'src/help.ts!', 'src/deferred-schema.ts!'],
+      entry: ['src/main.ts!', 'src/help.ts!'],
       project: ['src/**/*.ts!', '!src/**/{testing,testdata,real-etcd}/**!', '!src/**/*.test.ts!'],
     },
     'packages/page': {

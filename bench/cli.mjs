@@ -10,12 +10,11 @@ import { join } from 'node:path';
 import { checkoutOf, workingTree } from '../test/dist/bench/support/checkouts.js';
 import { endAll, start } from './bootstrap/owned-processes.mjs';
 import { endedChildrenCpuSeconds } from './bootstrap/process-usage.mjs';
-import { describe, describeMachine, print, range, row, verdict } from './bootstrap/report.mjs';
+import { describe, describeMachine, print, range, row } from './bootstrap/report.mjs';
 import { summary } from './bootstrap/statistics.mjs';
 import { readArguments, usage } from './cli/arguments.mjs';
 import { installedCommand } from './cli/installed-command.mjs';
 
-const targets = { helpRatio: 1.5, statusRatio: 6 };
 const againstUsage = '  --against COMMIT  also run this commit in every round\n';
 
 const options = readArguments(process.argv.slice(2), 21, { against: { type: 'string' } });
@@ -90,7 +89,11 @@ async function measure(ways) {
       }
     }
   }
-  return samples.map(summarize);
+  return samples.map((sample) => {
+    const baseline = samples.find(({ name }) => name.startsWith(`${sample.name} of `));
+    const ratios = baseline && sample.ms.status.map((took, at) => took / baseline.ms.status[at]);
+    return { ...summarize(sample), statusAgainst: ratios && summary(ratios) };
+  });
 }
 
 function summarize({ name, ms, cpuMs }) {
@@ -115,18 +118,15 @@ async function run(program, args) {
   return tookMs;
 }
 
-function show({ name, bareNodeMs, helpMs, helpRatio, statusMs, statusRatio, cpuMs }) {
+function show({ name, bareNodeMs, helpMs, helpRatio, statusMs, statusRatio, statusAgainst, cpuMs }) {
   print('');
   print(`${name}, ${options.rounds} rounds: median (min–max)`);
   row('floor: node -e 0', range(bareNodeMs, 0, 'ms'));
   row('coordinator --help', range(helpMs, 0, 'ms'));
-  row('  ratio to the floor', range(helpRatio, 2, ''), verdict(helpRatio.median, targets.helpRatio, ''));
+  row('  ratio to the floor', range(helpRatio, 2, ''));
   row('coordinator status, three nodes', range(statusMs, 0, 'ms'));
-  row(
-    '  ratio to the floor',
-    range(statusRatio, 2, ''),
-    verdict(statusRatio.median, targets.statusRatio, ''),
-  );
+  row('  ratio to the floor', range(statusRatio, 2, ''));
+  if (statusAgainst) row(`  ratio to ${against}`, range(statusAgainst, 2, ''));
   const { bare, help, status } = cpuMs;
   row(
     'CPU of one run: floor, help, status',

@@ -49,24 +49,19 @@ test('no V8 code cache is packaged if the target Node.js binary cannot run', asy
   expect(await compiledFiles({ 'main.cjs': source }, '/nonexistent/node')).toEqual([]);
 });
 
-test('the launcher loads dedicated bundles for help and the plain status command, and the main bundle for other commands', async () => {
+test('the launcher loads the help bundle for help, and the main bundle for every command', async () => {
   const sources = Object.fromEntries(
-    ['main', 'status', 'help'].map((name) => [`${name}.cjs`, `console.log('${name}')`]),
+    ['main', 'help'].map((name) => [`${name}.cjs`, `console.log('${name}')`]),
   );
   const folder = mkdtempSync(join(tmpdir(), 'compiled-'));
   try {
     for (const { path, contents } of await compiledFiles(sources, process.execPath))
       writeFileSync(join(folder, path.slice('bundle/'.length)), contents);
     for (const [args, bundle] of [
-      [['status'], 'status'],
-      [['--state', '/a b', 'status', '-o', 'json'], 'status'],
+      [['status'], 'main'],
       [[], 'help'],
       [['status', '--help'], 'help'],
       [['--state', 'a help', 'health'], 'main'],
-      [['status', '--watch'], 'main'],
-      [['heal', 'status'], 'main'],
-      [['--state', 'status', 'health'], 'main'],
-      [['--state a', 'status'], 'main'],
     ])
       expect(
         (await capture(process.execPath, [join(folder, 'start.cjs'), ...args])).stdout.trim(),

@@ -3,7 +3,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { bundleProgram, bundleStatus } from '../scripts/setup/esbuild.mjs';
+import { bundleProgram } from '../scripts/setup/esbuild.mjs';
 import { root } from '../scripts/setup/paths.mjs';
 import { commandsOf } from './commands.mjs';
 import { compiledFiles } from './compiled.mjs';
@@ -26,8 +26,8 @@ import { runtime, runtimePin } from './runtime.mjs';
  * @returns {Promise<Parts>}
  */
 export async function partsOf({ program, isCompiled }, architecture, standIn) {
-  // V8 keeps the source in memory for as long as the agent runs. Names are kept for stack traces.
-  const compact = program === 'agent' ? { minifyWhitespace: true, lineLimit: 500 } : {};
+  // V8 reads the whole source at startup and keeps it in memory. Names are kept for stack traces.
+  const compact = { minifyWhitespace: true, lineLimit: 500 };
   const bundle = await bundleProgram(program, 'node24', compact);
   const node =
     standIn === undefined ? await runtime(architecture) : { node: standIn, licence: join(root, 'LICENSE') };
@@ -49,7 +49,6 @@ async function withCompiledCode(files, node) {
     {
       'main.cjs': sourceOf('main.cjs'),
       'help.cjs': sourceOf('help.cjs'),
-      'status.cjs': await bundleStatus('node24'),
     },
     node,
   );

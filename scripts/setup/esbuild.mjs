@@ -46,14 +46,6 @@ export async function bundleProgram(program, target, options = {}) {
   return { files: [...protoFiles(libraries), ...files], libraries };
 }
 
-/** Bundles the coordinator with `status` as its only command. Packages run it for that command (packaging/start.mjs). */
-export async function bundleStatus(target) {
-  const plugins = [withoutAge, onlyStatus, withDeferredSchemas];
-  // Names are kept for stack traces.
-  const compact = { minifyWhitespace: true, lineLimit: 500 };
-  return (await bundleEntry('coordinator', 'main', target, { plugins, ...compact })).contents;
-}
-
 /** @returns {Promise<{ path: string, contents: Uint8Array, metafile: import('esbuild').Metafile }>} */
 async function bundleEntry(program, entry, target, more = {}) {
   // Only here: this file is also loaded before anything has been installed.
@@ -168,56 +160,6 @@ const withoutAge = {
   name: 'without-age',
   setup(build) {
     build.onResolve({ filter: /^age-encryption$/ }, () => ({ path: './age.cjs', external: true }));
-  },
-};
-
-/** Omits the other commands, and the libraries that are loaded on demand and that `status` never uses. */
-const onlyStatus = {
-  name: 'only-status',
-  setup(build) {
-    build.onResolve(
-      { filter: /\/(commands|playground)\/|^(etcd3|listr2|node-forge|pino|systeminformation)\b/ },
-      ({ kind, path }) =>
-        kind === 'dynamic-import' && path !== '../commands/inspect/status.js'
-          ? { path, external: true }
-          : undefined,
-    );
-    // Other code in the bundle imports these built-in modules. Load each one only if it is used.
-    build.onResolve({ filter: /^(node:)?(child_process|readline\/promises|zlib)$/ }, ({ path }) => ({
-      path,
-      namespace: 'on-demand',
-    }));
-    build.onLoad({ filter: /./, namespace: 'on-demand' }, ({ path }) => ({
-      contents: `module.exports = Object.create(new Proxy({}, {
-        get: (_, name) => (name === '__esModule' ? undefined : process.getBuiltinModule('${path}')[name]),
-      }));`,
-    }));
-  },
-};
-
-const schemaConstructors =
-  'array boolean discriminatedUnion enum int literal number object record strictObject string union uuid'.split(
-    ' ',
-  );
-
-/** Replaces zod with a module whose common constructors return deferred schemas (coordinator/src/deferred-schema.ts). */
-const withDeferredSchemas = {
-  name: 'with-deferred-schemas',
-  setup(build) {
-    build.onResolve({ filter: /^zod$/, namespace: 'file' }, ({ path }) => ({ path, namespace: 'deferred' }));
-    build.onLoad({ filter: /./, namespace: 'deferred' }, () => ({
-      resolveDir: join(root, 'packages', 'protocol'),
-      contents: [
-        `import { deferred } from '../../coordinator/src/deferred-schema.ts';`,
-        `import * as z from 'zod';`,
-        `export * from 'zod';`,
-        // The default memoizer supports cyclic data. It would construct every nested schema to check for recursion.
-        'z.config({ memoizer: { attach() {}, guard() {}, alloc: (schema, payload, empty) => empty } });',
-        ...schemaConstructors.map(
-          (name) => `const $${name} = deferred(z.${name}); export { $${name} as ${name} };`,
-        ),
-      ].join('\n'),
-    }));
   },
 };
 
