@@ -1,5 +1,13 @@
 /** Lists the changes of one history. One agent reads them from its own disk, so no quorum is needed. */
-import { historyLimits, ignoreUnknownMethod, type KeyChange, type KeyLog } from '@etcd-agent/protocol';
+import { ignoreErrors } from '@etcd-agent/platform';
+import {
+  Fault,
+  historyLimits,
+  ignoreUnknownMethod,
+  type KeyChange,
+  type KeyLog,
+  LinkError,
+} from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { Moment } from '../../../base/moments.js';
@@ -93,7 +101,7 @@ export function searchProblem(error: unknown): string {
 }
 
 async function isReplaySlow({ link }: Host): Promise<boolean> {
-  const listed = await link.call('snapshot.list', {}).catch(() => undefined);
+  const listed = await link.call('snapshot.list', {}).catch(ignoreErrors(Fault, LinkError));
   return listed?.snapshots.some(({ bytes }) => bytes > quickReplayBytesMax) === true;
 }
 
@@ -108,7 +116,7 @@ async function rankHosts(links: readonly NodeLink[], search: Search): Promise<Ho
         link,
         ranges,
         warnings: [isAbandoned ? [] : await healthWarnings(link), clockProblem(link) ?? []].flat(),
-        level: await agentLevel(link).catch(() => 0),
+        level: (await agentLevel(link).catch(ignoreErrors(Fault, LinkError))) ?? 0,
         first: window?.from.revision ?? Number.MAX_SAFE_INTEGER,
         last: isAbandoned ? (window?.until.revision ?? 0) : 0,
       };
@@ -121,14 +129,15 @@ async function rankHosts(links: readonly NodeLink[], search: Search): Promise<Ho
 }
 
 async function healthWarnings(link: NodeLink): Promise<string[]> {
-  const view = await link.call('peer.view', {}).catch(() => undefined);
+  const view = await link.call('peer.view', {}).catch(ignoreErrors(Fault, LinkError));
   if (view?.etcd === 'healthy') return archiveWarnings(link);
   return [`etcd is not healthy on ${link.nodeAddress.name}, so the newest changes may be missing`];
 }
 
 /** A paused archive looks like a gap, although it still has the older changes and may catch up. */
 async function archiveWarnings(link: NodeLink): Promise<string[]> {
-  const problem = (await link.call('peer.archive', {}).catch(() => undefined))?.archive?.problem;
+  const problem = (await link.call('peer.archive', {}).catch(ignoreErrors(Fault, LinkError)))?.archive
+    ?.problem;
   if (problem?.kind !== 'archive') return [];
   return [
     `archived changes may be missing until the archive on ${link.nodeAddress.name} resumes: ${problem.text}`,
