@@ -1,8 +1,8 @@
 /**
  * The Linux implementation of `DatabaseFile`.
  *
- * etcd's tool replaces the file that it defragments with one that belongs to the agent's user, and older versions do not
- * sync the rename. The tool therefore works on a hard link in a staging directory, and only the agent replaces the real
+ * etcd's tool replaces the file that it defragments, and older versions do not sync the rename.
+ * The tool therefore works on a hard link in a staging directory, and only the agent replaces the real
  * file. A tool that outlives its agent cannot harm the member: it holds the database's lock, which etcd waits for, and
  * its result is discarded.
  */
