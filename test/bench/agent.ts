@@ -80,7 +80,8 @@ type Usage = ReturnType<typeof memory> & { readonly cpuPercent: number };
 
 /** Returns a function that reports the CPU usage since this call, and the current memory. */
 function meter(pid: number): () => Usage {
-  const [beforeMs, beganMs] = [cpuMs(pid), performance.now()];
+  const beforeMs = cpuMs(pid);
+  const beganMs = performance.now();
   return () => ({
     cpuPercent: ((cpuMs(pid) - beforeMs) / (performance.now() - beganMs)) * 100,
     ...memory(pid),
@@ -121,7 +122,8 @@ function report({ floor, against, ...ours }: Awaited<ReturnType<typeof measure>>
       `${`${what.padEnd(36)}${cells.map((cell) => cell.padStart(14)).join('')}  ${note}`.trimEnd()}\n`,
     );
   const row = (what: string, unit: '%' | 'MB', figureOf: (build: typeof ours) => number, max?: number) => {
-    const [value, other] = [figureOf(ours), against && figureOf(against)];
+    const value = figureOf(ours);
+    const other = against && figureOf(against);
     const format = (each: number) => `${each.toFixed(unit === '%' ? 3 : 1)} ${unit}`;
     // CPU usage depends on the machine, so an earlier build in the same run replaces the fixed target.
     const limit = max !== undefined && unit === '%' ? (other ?? max) : max;

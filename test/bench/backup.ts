@@ -95,7 +95,8 @@ async function runFloor({ bucket }: Destination) {
     if (outcome.code !== 0) throw new Error(`${program} ${describeOutcome(outcome)}`);
     return outcome.tookMs;
   };
-  const [plain, encrypted] = [join(cluster.dir, 'floor.db'), join(cluster.dir, 'floor.db.age')];
+  const plain = join(cluster.dir, 'floor.db');
+  const encrypted = join(cluster.dir, 'floor.db.age');
   const saveMs = await timed(cluster.binaries.etcdctl, 'snapshot', 'save', plain);
   const encryptMs = await timed(server.ageProgram(), '--recipient', recipient, '--output', encrypted, plain);
   const uploadMs = await timed(

@@ -61,7 +61,8 @@ function readOptions(): { readonly keys: number; readonly names: string[]; reado
         output: { type: 'string', short: 'o', default: 'table' },
       },
     });
-    const [keys, names] = [Number(values.keys), values.only.split(',')];
+    const keys = Number(values.keys);
+    const names = values.only.split(',');
     if (
       Number.isInteger(keys) &&
       keys > 0 &&

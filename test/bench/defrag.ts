@@ -126,7 +126,8 @@ function environmentOf(pid: number): Record<string, string> {
 function report(): void {
   const median = (of: (pair: (typeof pairs)[number]) => number) =>
     pairs.map(of).sort((a, b) => a - b)[Math.floor(pairs.length / 2)]!;
-  const [oursMs, floorMs] = [median((pair) => pair.oursMs), median((pair) => pair.floorMs)];
+  const oursMs = median((pair) => pair.oursMs);
+  const floorMs = median((pair) => pair.floorMs);
   const ratio = median((pair) => pair.oursMs / pair.floorMs);
   const verdict = `${ratio <= ratioMax ? 'meets' : 'MISSES'} the target of ${ratioMax}`;
   process.stdout.write(

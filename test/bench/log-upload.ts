@@ -56,12 +56,15 @@ async function write(gateway: Gateway, signal: AbortSignal): Promise<void> {
 }
 
 async function observe(phase: string, targetSeconds: number): Promise<void> {
-  const [beganMs, uploads, writes] = [performance.now(), world.uploadCount(), acknowledged.length];
+  const beganMs = performance.now();
+  const uploads = world.uploadCount();
+  const writes = acknowledged.length;
   const uploadedRevision = async () => {
     const segments = await world.segments();
     return unbrokenAfter(segments, segments[0]?.after ?? 0).at(-1)?.revision ?? 0;
   };
-  let [ageMsMax, reached] = [0, await uploadedRevision()];
+  let ageMsMax = 0;
+  let reached = await uploadedRevision();
   while (performance.now() - beganMs < phaseMs) {
     await sleep(pollMs);
     const oldest = acknowledged.find(({ revision }) => revision > reached);

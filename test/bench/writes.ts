@@ -34,9 +34,12 @@ async function measure(cluster: TestCluster) {
   const window = async (signal: 'SIGCONT' | 'SIGSTOP') => {
     for (const pid of pids) process.kill(pid, signal);
     await sleep(settleMs);
-    const [cpuBefore, before, began] = [agentsCpuMs(), load.count(), performance.now()];
+    const cpuBefore = agentsCpuMs();
+    const before = load.count();
+    const began = performance.now();
     await sleep(windowMs);
-    const [writes, elapsedMs] = [load.count() - before, performance.now() - began];
+    const writes = load.count() - before;
+    const elapsedMs = performance.now() - began;
     if (writes === 0) throw new Error('etcd confirmed no write for a second; the machine is too busy');
     return { perSecond: (writes / elapsedMs) * 1_000, cpuShare: (agentsCpuMs() - cpuBefore) / elapsedMs };
   };

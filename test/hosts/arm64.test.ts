@@ -45,7 +45,8 @@ else
     emulate(chroot, '/usr/bin/etcd', upstreamCheck);
 
     expectExit(await chroot.run(script, runMsMax), 0);
-    const [before, after] = [memberIds(chroot, 'before'), memberIds(chroot, 'after')];
+    const before = memberIds(chroot, 'before');
+    const after = memberIds(chroot, 'after');
     expect(after).toHaveLength(3);
     expect(after.filter((id) => !before.includes(id))).toHaveLength(1);
   });

@@ -33,7 +33,9 @@ const dropIn = `${units}/etcd.service.d/zz-etcd-agent.conf`;
 await hostSuite(() => {}, defineTests, { equip: () => fromPackage });
 
 function defineTests(lab: Lab): void {
-  const [etcd0, etcd1, etcd2] = [lab.host('etcd0'), lab.host('etcd1'), lab.host('etcd2')];
+  const etcd0 = lab.host('etcd0');
+  const etcd1 = lab.host('etcd1');
+  const etcd2 = lab.host('etcd2');
   let application: Application;
   let ids: Record<string, string>;
   afterAll(() => application?.close());
@@ -151,7 +153,8 @@ function defineTests(lab: Lab): void {
   test('a start on a WAL that lacks its last record is refused, and the member is replaced', async () => {
     await lab.expect(0, 'heal', 'pause', '--for', '1h', '--reason', 'test');
     await stopAndRollBack(etcd1);
-    const [atMs, before] = [Date.now(), treeHash(etcd1.path(dataDir))];
+    const atMs = Date.now();
+    const before = treeHash(etcd1.path(dataDir));
     await expectStartFails(etcd1, 'has changed since etcd last ran', 'next: etcd-agent status');
     await lab.expect(0, 'heal', 'resume');
     ids = await until('etcd1 is replaced', 120_000, async () => {

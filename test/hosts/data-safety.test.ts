@@ -38,7 +38,9 @@ const variant = rotating(['recover', 'hostOff', 'defrag']);
 await hostSuite(installEtcdctl, defineTests, { equip: () => fromPackage });
 
 function defineTests(lab: Lab): void {
-  const [etcd0, etcd1, etcd2] = [lab.host('etcd0'), lab.host('etcd1'), lab.host('etcd2')];
+  const etcd0 = lab.host('etcd0');
+  const etcd1 = lab.host('etcd1');
+  const etcd2 = lab.host('etcd2');
   const file = join(runDir, 'saved.db');
   let application: Application | undefined;
   afterAll(() => application?.close());

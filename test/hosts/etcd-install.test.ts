@@ -57,7 +57,9 @@ await hostSuite(
 );
 
 function defineTests(lab: Lab): void {
-  const [etcd0, etcd1, etcd2] = [lab.host('etcd0'), lab.host('etcd1'), lab.host('etcd2')];
+  const etcd0 = lab.host('etcd0');
+  const etcd1 = lab.host('etcd1');
+  const etcd2 = lab.host('etcd2');
   let archive: Archive;
 
   test('agents start on hosts without an etcd binary or an etcd user', async () => {

@@ -40,7 +40,9 @@ const agentUnit = readFileSync(join(checkout, 'agent', 'systemd', 'etcd-agent.se
 await hostSuite((host) => host.write(`${units}/etcd-agent.service`, agentUnit), defineTests);
 
 function defineTests(lab: Lab): void {
-  const [etcd0, etcd1, etcd2] = [lab.host('etcd0'), lab.host('etcd1'), lab.host('etcd2')];
+  const etcd0 = lab.host('etcd0');
+  const etcd1 = lab.host('etcd1');
+  const etcd2 = lab.host('etcd2');
   let application: Application;
   let ids: Record<string, string>;
   afterAll(() => application?.close());
@@ -162,7 +164,8 @@ function defineTests(lab: Lab): void {
 
   test('a deleted /etc/etcd is recreated with its owners and modes, without restarting etcd', async () => {
     const listing = () => etcd0.must('sh', '-c', 'cd /etc/etcd && stat -c "%n %a %U:%G" . *');
-    const [pid, files] = [await mainPid(etcd0, 'etcd'), await listing()];
+    const pid = await mainPid(etcd0, 'etcd');
+    const files = await listing();
     // Simulates drop-ins written by another agent version.
     const dropIns = '/etc/systemd/system/etcd.service.d';
     const texts = () => etcd0.must('sh', '-c', `cat ${dropIns}/*.conf`);

@@ -187,7 +187,8 @@ function defineTests(lab: Lab): void {
     // The repairs and power cuts above must not have caused a report.
     expect(await rewritten()).toEqual([]);
     const atMs = Date.now();
-    const [conf, unit] = ['/etc/etcd/etcd.conf', '/etc/systemd/system/etcd.service'];
+    const conf = '/etc/etcd/etcd.conf';
+    const unit = '/etc/systemd/system/etcd.service';
     const dropIn = `${unit}.d/zz-etcd-agent.conf`;
     // A repair writes the members in the order of their IDs, but the restored file has the order of the topology.
     const texts = async () =>

@@ -45,7 +45,9 @@ await hostSuite(
 );
 
 function defineTests(lab: Lab): void {
-  const [etcd0, etcd1, etcd2] = [lab.host('etcd0'), lab.host('etcd1'), lab.host('etcd2')];
+  const etcd0 = lab.host('etcd0');
+  const etcd1 = lab.host('etcd1');
+  const etcd2 = lab.host('etcd2');
 
   describe('installation', () => {
     test('no host has Node.js, two have no agent, and one has no etcd binary or user', async () => {
@@ -188,10 +190,8 @@ function defineTests(lab: Lab): void {
 
   describe('agent removal', () => {
     test('removing the .deb leaves etcd running, with its configuration and certificates', async () => {
-      const [etcd, conf] = [
-        await mainPid(etcd0, 'etcd'),
-        await etcd0.must('sh', '-c', 'sha256sum /etc/etcd/*'),
-      ];
+      const etcd = await mainPid(etcd0, 'etcd');
+      const conf = await etcd0.must('sh', '-c', 'sha256sum /etc/etcd/*');
       expect(await etcd0.must('cat', dropIn)).toMatch(diskVerificationBlock);
       const output = await runSlow(etcd0, 'apt-get', 'remove', '-y', '-q', 'etcd-agent');
       expect(output).toContain('etcd starts without an agent from now on');
@@ -272,7 +272,8 @@ function defineTests(lab: Lab): void {
 
   test('a purge reports what it removes and keeps, and etcd keeps running', async () => {
     // Data that an operator may still need: an agent's snapshot and an unrelated etcd's WAL.
-    const [snapshots, wal] = ['/var/lib/etcd-agent/snapshots', '/etc/etcd-agent/own/member/wal'];
+    const snapshots = '/var/lib/etcd-agent/snapshots';
+    const wal = '/etc/etcd-agent/own/member/wal';
     await etcd0.must('sh', '-c', `mkdir -p ${snapshots} && touch ${snapshots}/a.snapshot.db`);
     await etcd1.must('sh', '-c', `mkdir -p ${wal} && touch ${wal}/0.wal`);
     for (const host of [etcd0, etcd1]) {
@@ -326,7 +327,8 @@ async function expectRemoved(host: Host): Promise<void> {
 
 async function expectUpgrade(lab: Lab, host: Host, upgrade: () => Promise<string>): Promise<void> {
   await host.must('sh', '-c', 'echo "logLevel: debug" >>/etc/etcd-agent/agent.yaml');
-  const [etcd, agent] = [await mainPid(host, 'etcd'), await mainPid(host, 'etcd-agent')];
+  const etcd = await mainPid(host, 'etcd');
+  const agent = await mainPid(host, 'etcd-agent');
   const output = await upgrade();
   expect(await host.must('etcd-agent', '--version'), output).toBe((await newerAgentPackage()).version);
   expect(await mainPid(host, 'etcd-agent')).not.toBe(agent);

@@ -34,7 +34,9 @@ interface Row {
 await hostSuite(withoutAgent, defineTests);
 
 function defineTests(lab: Lab): void {
-  const [etcd0, etcd1, etcd2] = [lab.host('etcd0'), lab.host('etcd1'), lab.host('etcd2')];
+  const etcd0 = lab.host('etcd0');
+  const etcd1 = lab.host('etcd1');
+  const etcd2 = lab.host('etcd2');
   const before = developersFiles();
   const options = (deb: string) => ['--package', deb, '--ssh-config', ssh.sshConfig, '-o', 'json'];
   let deb = '';
@@ -272,7 +274,8 @@ function defineTests(lab: Lab): void {
 
     test('an upgrade from a repository, or from a file with apply --converge, restarts the agents but not etcd', async () => {
       const pids = (unit: string) => lab.onAll((host) => mainPid(host, unit));
-      const [agents, etcds] = [await pids('etcd-agent'), await pids('etcd')];
+      const agents = await pids('etcd-agent');
+      const etcds = await pids('etcd');
       deb = await smallDeb('0.1.1');
       await putIntoRepository(etcd0, deb);
       const words = ['install', 'etcd0', '--repo', '--ssh-config', ssh.sshConfig];

@@ -52,7 +52,9 @@ await hostSuite(
 );
 
 function defineTests(lab: Lab): void {
-  const [etcd0, etcd1, etcd2] = [lab.host('etcd0'), lab.host('etcd1'), lab.host('etcd2')];
+  const etcd0 = lab.host('etcd0');
+  const etcd1 = lab.host('etcd1');
+  const etcd2 = lab.host('etcd2');
   const topology = join(runDir, 'cluster.yaml');
   const apply = async (edit: (text: string) => string) => {
     writeFileSync(topology, edit(readFileSync(topology, 'utf8')));

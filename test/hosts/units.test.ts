@@ -34,7 +34,9 @@ if (needs('etcd 3.6.18'))
   await hostSuite(() => {}, defineTests, { equip: () => ({ layers: ['agent'], checkout: 'aside' }) });
 
 function defineTests(lab: Lab): void {
-  const [etcd0, etcd1, etcd2] = [lab.host('etcd0'), lab.host('etcd1'), lab.host('etcd2')];
+  const etcd0 = lab.host('etcd0');
+  const etcd1 = lab.host('etcd1');
+  const etcd2 = lab.host('etcd2');
 
   beforeAll(async () => {
     await initialise(lab);
@@ -132,8 +134,10 @@ function defineTests(lab: Lab): void {
   test.each(rotatingSample(etcdVersions, 3))(
     'etcd %s writes, defragments and restarts in the sandbox',
     async (version) => {
-      const [unit, directory] = [`etcd-${version}`, `${checkoutInHost}/.cache/etcd/${version}`];
-      const [client, peer] = ['http://127.0.0.1:1379', 'http://127.0.0.1:1380'];
+      const unit = `etcd-${version}`;
+      const directory = `${checkoutInHost}/.cache/etcd/${version}`;
+      const client = 'http://127.0.0.1:1379';
+      const peer = 'http://127.0.0.1:1380';
       const flags = [
         ...['--data-dir', `/var/lib/etcd/${version}`],
         ...['--listen-client-urls', client, '--advertise-client-urls', client],
@@ -346,7 +350,8 @@ function defineTests(lab: Lab): void {
         limitMs: number,
       ) => {
         await shortenWatchdog(host);
-        const [agent, etcd] = [await mainPid(host, 'etcd-agent'), await mainPid(host, 'etcd')];
+        const agent = await mainPid(host, 'etcd-agent');
+        const etcd = await mainPid(host, 'etcd');
         await host.must('sh', '-c', faultCommand(agent));
         await waitForNewPid(host, 'etcd-agent', agent, limitMs);
         await host.must('sh', '-c', `[ ! -p ${etcdConf} ] || rm ${etcdConf}`);

@@ -74,14 +74,19 @@ describe(`password login with clientCertificates: ${mode}, on etcd ${version}`, 
 
   /** Runs `act` while a gateway client writes, as Patroni does, and checks that no acknowledged write is lost. */
   async function whileWriting(prefix: string, identity: string, act: () => Promise<void>): Promise<void> {
-    let [written, at, isDone] = [0, 0, false];
+    let written = 0;
+    let at = 0;
+    let isDone = false;
     let token: string | undefined;
     const write = async () => {
       const node = cluster.nodes[at % cluster.nodes.length]!;
       token ??= /"token":"([^"]+)"/.exec((await logIn(node, identity)).text)?.[1];
       const key = btoa(`${prefix}/${written}`);
       if ((await gateway(node, 'kv/put', { key }, identity, token)).status === 200) written += 1;
-      else [at, token] = [at + 1, undefined];
+      else {
+        at = at + 1;
+        token = undefined;
+      }
     };
     const writer = (async () => {
       for (; !isDone; await sleep(300)) await write();

@@ -74,7 +74,8 @@ test('certs renew rolls back a certificate that fails once installed on a member
   const stateDir = join(cluster.dir, 'outdated');
   cpSync(cluster.stateDir, stateDir, { recursive: true });
   const read = (file: string) => readFileSync(join(stateDir, 'admin', file), 'utf8');
-  const [revokedKey, { serial }] = [read('etcd-client-key.pem'), readCertificate(read('etcd-client.pem'))];
+  const revokedKey = read('etcd-client-key.pem');
+  const { serial } = readCertificate(read('etcd-client.pem'));
   await cluster.must(['certs', 'revoke', '--operator', '--yes']);
 
   // The signer repeats a serial number that only the members know to be revoked.

@@ -130,7 +130,8 @@ test.runIf(needs('s3')).for([
     if (age === 'running') expectExit(await converge(), 0);
     const state = () => existsSync(cluster.stateDir) && fingerprint(cluster.stateDir);
     const before = state();
-    const [file, credentialsFile] = [join(cluster.dir, 'recovery.txt'), join(cluster.dir, 's3.ini')];
+    const file = join(cluster.dir, 'recovery.txt');
+    const credentialsFile = join(cluster.dir, 's3.ini');
     const option = ['--recovery-file', file];
     expectExit(await converge(...option), 2, 'needs an S3 destination');
 

@@ -169,7 +169,8 @@ describe(`data restore with clientCertificates: ${mode} on etcd ${version}`, () 
     const file = readFileSync(snapshot);
     const altered = Buffer.from(file);
     altered[file.indexOf('secret-value')]! ^= 1;
-    const [alteredPath, truncatedPath] = [join(cluster.dir, 'altered.db'), join(cluster.dir, 'truncated.db')];
+    const alteredPath = join(cluster.dir, 'altered.db');
+    const truncatedPath = join(cluster.dir, 'truncated.db');
     writeFileSync(alteredPath, altered);
     writeFileSync(truncatedPath, file.subarray(0, -32));
     const before = await contents('/app');

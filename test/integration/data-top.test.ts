@@ -180,7 +180,8 @@ describe.each(rotatingSample(all, 2).filter(([version]) => needs(`etcd ${version
     });
 
     test("Ctrl-C stops the command and the agent's worker", async () => {
-      const [pid, etcdPid] = [cluster.nodes[0]!.agentPid, cluster.nodes[0]!.etcdPid()];
+      const pid = cluster.nodes[0]!.agentPid;
+      const etcdPid = cluster.nodes[0]!.etcdPid();
       const hasWorker = () =>
         readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8')
           .trim()
@@ -205,7 +206,9 @@ describe.each(rotatingSample(all, 2).filter(([version]) => needs(`etcd ${version
 if (rotating([false, true, false]) && needs('release 15b0a96f')) {
   test('if one agent is too old and another member is down, the writes are read on the third node', async (context) => {
     const cluster = await clusterOf(context);
-    const [older, down, third] = [cluster.node('etcd0'), cluster.node('etcd1'), cluster.node('etcd2')];
+    const older = cluster.node('etcd0');
+    const down = cluster.node('etcd1');
+    const third = cluster.node('etcd2');
     older.agentProgram = (await releasedPrograms('15b0a96f')).agent;
     await cluster.prepare();
     expectExit(await cluster.bootstrap(), 0);

@@ -57,7 +57,8 @@ test('a one-node cluster restarts only after the outage is confirmed', async () 
 
 test('a one-node cluster refuses a restart while its data is missing', async () => {
   const [first] = world.nodes as [TestNode];
-  const [member, aside] = [`${first.dataDir}/member`, `${first.dir}/aside`];
+  const member = `${first.dataDir}/member`;
+  const aside = `${first.dir}/aside`;
   renameSync(member, aside);
   const refused = await world.cluster.coordinator(['restart', '--yes']);
   renameSync(aside, member);

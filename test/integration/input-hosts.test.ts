@@ -194,7 +194,8 @@ describe('a host', () => {
     const offsetMatch = /^\+(\d+\.\d+) s offset from the coordinator \(± (\d+\.\d+) s\)$/.exec(
       finding!.message,
     );
-    const [aheadS, uncertainS] = [Number(offsetMatch?.[1]), Number(offsetMatch?.[2])];
+    const aheadS = Number(offsetMatch?.[1]);
+    const uncertainS = Number(offsetMatch?.[2]);
     expect(Math.abs(aheadS - 10), finding!.message).toBeLessThanOrEqual(uncertainS + 0.05);
     await refusedBootstrap();
   });

@@ -214,7 +214,8 @@ test.for(rotatingSample(etcdVersions, 6))(
   async (version, context) => {
     const cluster = await clusterOf(context, { version, nodes: 2 });
     const [url, otherURL] = cluster.nodes.map(({ name, etcd, dataDir, ports }) => {
-      const [client, peer] = [`http://127.0.0.1:${ports.client}`, `http://127.0.0.1:${ports.peer}`];
+      const client = `http://127.0.0.1:${ports.client}`;
+      const peer = `http://127.0.0.1:${ports.peer}`;
       const flags = {
         name,
         'data-dir': dataDir,

@@ -91,7 +91,8 @@ test('ui and status --watch report a failed agent and a missing state directory'
   await cluster.installTokens();
   await cluster.startAgents();
   expectExit(await cluster.bootstrap(), 0);
-  const [ui, watch] = [start('ui'), start('status', '--watch', '-o', 'json')];
+  const ui = start('ui');
+  const watch = start('status', '--watch', '-o', 'json');
   const { page, cookie } = await signIn(ui);
   const stream = await send(`${page}events`, { cookie });
   let received = '';

@@ -106,7 +106,8 @@ test('an enrolled agent refuses a different coordinator unless it is enrolled wi
 test('enrolling agents with a new coordinator leaves etcd running, and repairs wait until every agent is re-enrolled', async () => {
   const { cluster } = world;
   const [first, second, third] = world.nodes as [TestNode, TestNode, TestNode];
-  const [pids, identity] = [cluster.etcdPids(), first.read('agent', 'identity.json')];
+  const pids = cluster.etcdPids();
+  const identity = first.read('agent', 'identity.json');
   await reenrol(first, second);
   expect(cluster.etcdPids()).toEqual(pids);
   const kept = readdirSync(first.stateDir).filter((name) => name.startsWith('identity.previous-'));

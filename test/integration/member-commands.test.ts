@@ -19,7 +19,9 @@ import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { Writer, type Written } from '../worlds/loopback/writer.js';
 
 let world: HealingWorld;
-let [first, second, third]: readonly TestNode[] = [];
+let first: TestNode | undefined;
+let second: TestNode | undefined;
+let third: TestNode | undefined;
 
 /** Longer than every policy delay after which a node would rejoin. */
 const quietMs = 4_000;

@@ -145,7 +145,8 @@ test('a monitoring client certificate grants no access beyond metrics, and no ot
 
 test('a revoked monitoring certificate is rejected on open connections, and by an agent that was down during the revocation', async () => {
   const [node, , down] = cluster.nodes as [TestNode, TestNode, TestNode];
-  const [leaked, connection] = [await issue('leaked'), keepAliveAgent()];
+  const leaked = await issue('leaked');
+  const connection = keepAliveAgent();
   expect((await scrape(node, leaked, '/metrics', connection)).status).toBe(200);
   await down.terminateAgent();
   expectExit(await cluster.coordinator(['certs', 'revoke', 'monitor/leaked', '--yes']), 3);
@@ -232,7 +233,8 @@ if (rotating([false, false, true]) && needs('release 9bfa68d')) {
   });
 
   test('after an upgrade from an older agent, commands advise the certificate renewal and etcd restart that monitoring needs', async () => {
-    const [other, release] = [await testCluster({ nodes: 1 }), await releasedPrograms('9bfa68d')];
+    const other = await testCluster({ nodes: 1 });
+    const release = await releasedPrograms('9bfa68d');
     onTestFinished(() => other.close());
     const [node] = other.nodes as [TestNode];
     const current = node.agentProgram;
@@ -293,7 +295,8 @@ test('during a rotation of the agent CA, the old and the new monitoring certific
 
 test('rotating a stolen agent CA invalidates its monitor certificates, even on open connections', async () => {
   const [node] = cluster.nodes as [TestNode];
-  const [previous, connection] = [monitor, keepAliveAgent()];
+  const previous = monitor;
+  const connection = keepAliveAgent();
   expect((await scrape(node, previous, '/metrics', connection)).status).toBe(200);
   expectExit(
     await cluster.coordinator(['certs', 'rotate-ca', 'agent', '--stolen', '--yes']),

@@ -17,7 +17,8 @@ import { base64, LegacyCluster } from '../worlds/legacy/legacy-cluster.js';
 import { wipe } from '../worlds/loopback/faults.js';
 
 const confirmed = ['--yes', '--confirm', 'test'];
-const [longLease, endingLease] = [1001, 1002];
+const longLease = 1001;
+const endingLease = 1002;
 /** The size of the target cluster. */
 const nodes = rotating([1, 1, 1, 3]);
 let source: LegacyCluster;

@@ -58,7 +58,8 @@ describe(`a cluster of ${count} members`, () => {
     const writer = await Writer.start(world.cluster, 'last/');
     await waitFor('writes', () => writer.count > 10, 60_000);
     const previousId = world.cluster.record()!.clusterId;
-    const [lost, survivors] = [world.nodes.slice(0, majority), world.nodes.slice(majority)];
+    const lost = world.nodes.slice(0, majority);
+    const survivors = world.nodes.slice(majority);
     // Wait until the survivors' agents have persisted a served read, so that it is known after a power failure.
     await waitFor(
       'the agents to record a served read',

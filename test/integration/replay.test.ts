@@ -53,10 +53,8 @@ async function eventually<T>(act: () => Promise<T>): Promise<T> {
 }
 
 async function stateAt(endpoint: string, credentials: EtcdCredentials, revision: string) {
-  const [gateway, admin] = [
-    new Gateway(endpoint, credentials),
-    await connectEtcd({ endpoint, ...credentials, deadlineMs: 30_000 }),
-  ];
+  const gateway = new Gateway(endpoint, credentials);
+  const admin = await connectEtcd({ endpoint, ...credentials, deadlineMs: 30_000 });
   try {
     return { ...(await gateway.state(revision)), ...(await admin.hashKV(revision)) };
   } finally {
@@ -68,7 +66,8 @@ async function stateAt(endpoint: string, credentials: EtcdCredentials, revision:
 /** Restores the replayed snapshot with etcd's own tool, and reads it through a plain etcd. */
 async function replayedState(cluster: TestCluster, revision: string) {
   const dir = join(cluster.dir, `replayed-${revision}`);
-  const [file, tls] = [join(dir, 'snapshot.db'), await bareTlsFiles(dir)];
+  const file = join(dir, 'snapshot.db');
+  const tls = await bareTlsFiles(dir);
   const context = silentContext(cluster.stateDir);
   // A warning would mean that a host's replay failed and another one was used.
   const terminal = { ...context.terminal, show: (warning: string) => expect.fail(warning) };
@@ -97,7 +96,8 @@ test(`etcd ${version}: a replay matches every key, user, role and hash despite e
   await bootstrapArchived(cluster, 'snapshotCount: 1000,');
   const credentials = await etcdCredentials(cluster);
   const gateways = cluster.nodes.map(({ clientURL }) => new Gateway(clientURL, credentials));
-  const [gateway, wiped] = [gateways[0]!, cluster.node('etcd2')];
+  const gateway = gateways[0]!;
+  const wiped = cluster.node('etcd2');
   const put = async (): Promise<string> =>
     (await eventually(() => gateway.call('kv/put', { key: base64('/marker') }))).header.revision;
   // A new member receives a snapshot instead of the log only if it is more than 5,000 entries behind.

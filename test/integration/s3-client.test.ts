@@ -89,7 +89,8 @@ describe.runIf(needs('s3'))('the S3 client', () => {
     expect(readFileSync(restored).equals(snapshot.data)).toBe(true);
     expect(statSync(restored).mode & 0o777).toBe(0o600);
 
-    const [recoveryFile, encrypted] = [join(dir, 'recovery'), join(dir, 'copy.age')];
+    const recoveryFile = join(dir, 'recovery');
+    const encrypted = join(dir, 'copy.age');
     const recovery = { ...key, passphrase: 'words', cluster: 'test', destination: bucket.destination };
     writeFileSync(recoveryFile, offsite.formatRecoveryFile(recovery));
     const object = `s3:${direct.bucket}/${snapshotKeys(direct, 'test', name).data}`;

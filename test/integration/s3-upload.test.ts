@@ -229,7 +229,8 @@ describe.runIf(needs('s3'))('snapshot uploads', () => {
   });
 
   test('apply rotates the credentials with an unchanged topology, and keeps them if the new ones fail', async () => {
-    const [pid, stored] = [node.etcdPid(), readFileSync(credentialsOn(node), 'utf8')];
+    const pid = node.etcdPid();
+    const stored = readFileSync(credentialsOn(node), 'utf8');
     useCredentials({ ...s3.credentials.writeOnly, secretAccessKey: 'wrong' });
     await apply(6);
     expect(readFileSync(credentialsOn(node), 'utf8')).toBe(stored);

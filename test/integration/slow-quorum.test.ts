@@ -28,7 +28,8 @@ test('a cluster whose reads time out is degraded while it commits, and has no qu
   const world = await pausedWorld();
   context.onTestFinished(() => world.close());
   const { cluster, nodes } = world;
-  const [leader, [follower, other]] = [await world.leader(), await world.followers()];
+  const leader = await world.leader();
+  const [follower, other] = await world.followers();
   const endpoint = follower!.clientURL;
   const client = await connectEtcd({ endpoint, ...(await etcdCredentials(cluster)), deadlineMs: 30_000 });
   const writer = setInterval(() => client.put('key', 'value').catch(() => {}), 500);

@@ -145,7 +145,8 @@ test('snapshot fetch copies the newest snapshot only once, works while the state
 
   const older = withOldTime(basename(file));
   const others = [withOldTime(stored.name), older.replace(/fetched-\w+/, 'fetched-00000000')];
-  const [abandoned, running] = [`${older}.a1.part`, `${basename(file)}.b2.part`];
+  const abandoned = `${older}.a1.part`;
+  const running = `${basename(file)}.b2.part`;
   others.push(running);
   for (const name of [older, abandoned, ...others]) writeFileSync(join(target, name), 'data');
   utimesSync(join(target, abandoned), longAgo, longAgo);

@@ -120,7 +120,8 @@ test('an expired agent CA is renewed, and the agent is enrolled again', async (c
 
 test('a host that was away for a CA rotation, or only for its --finish step, is brought up to date when it returns', async (context) => {
   const cluster = await started(context, 3);
-  const [missedFinish, missedAll] = [cluster.node('etcd1'), cluster.node('etcd2')];
+  const missedFinish = cluster.node('etcd1');
+  const missedAll = cluster.node('etcd2');
   const passphrase = join(cluster.dir, 'passphrase');
   const sealed = [join(cluster.dir, 'export'), '--passphrase-file', passphrase];
   writeFileSync(passphrase, 'correct horse battery staple\n');

@@ -125,7 +125,8 @@ describe.runIf(needs('root'))('walDir', () => {
     await etcdctl(cluster, etcd0, ['put', 'key', 'saved']);
     await etcdctl(cluster, etcd0, ['snapshot', 'save', file]);
     await etcdctl(cluster, etcd0, ['put', 'key', 'later']);
-    const [homes, walDirs] = [members.map(homeOf), members.map(walDirOn)];
+    const homes = members.map(homeOf);
+    const walDirs = members.map(walDirOn);
     await expectExit(0, 'restore', file, ...confirmed);
     expect(await valueOfKey()).toBe('saved');
     expect(members.map(walDirOn)).toEqual(walDirs);
@@ -139,7 +140,8 @@ describe.runIf(needs('root'))('walDir', () => {
   });
 
   test('apply refuses a walDir that is not mounted or that holds another WAL, and changes nothing', async () => {
-    const [stored, pids] = [storedTopology(), cluster.etcdPids()];
+    const stored = storedTopology();
+    const pids = cluster.etcdPids();
     const foreign = join(diskOf(etcd0), 'foreign');
     mkdirSync(foreign);
     writeFileSync(join(foreign, '0000000000000000-0000000000000000.wal'), '');

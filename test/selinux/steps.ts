@@ -12,7 +12,8 @@ const binaries = '/usr/libexec/etcd-agent/etcd';
 const oldBinaries = '/usr/local/lib/etcd-agent/etcd';
 const etcd = `${binaries}/3.5.30/etcd`;
 /** Both directories would be labeled default_t without a rule. */
-const [dataDir, walDir] = ['/data/etcd', '/wal/etcd'];
+const dataDir = '/data/etcd';
+const walDir = '/wal/etcd';
 
 export function guestSteps(
   guest: Guest,

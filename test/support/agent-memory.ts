@@ -12,7 +12,8 @@ export interface MemoryPeaks {
 }
 
 export async function peakMemoryDuring(agentPid: number, work: () => Promise<unknown>): Promise<MemoryPeaks> {
-  let [totalMB, childMB] = [0, 0];
+  let totalMB = 0;
+  let childMB = 0;
   const sampler = setInterval(() => {
     const children = descendantsOf(agentPid);
     const sum = [agentPid, ...children].reduce((total, pid) => total + megabytesOf(pid, 'VmRSS'), 0);

@@ -4,14 +4,16 @@ import { createAuthority, createRequest, generateKey, issue, readRequest } from 
 
 /** Writes the runbook's TLS files: one certificate for every member and client, next to the CA key. */
 export async function writeRunbookCertificates(dir: string, hosts: readonly string[]): Promise<void> {
-  const [algorithm, now] = [{ algo: 'ecdsa', size: 256 } as const, new Date()];
+  const algorithm = { algo: 'ecdsa', size: 256 } as const;
+  const now = new Date();
   const authority = await createAuthority({
     subject: { CN: 'etcd-root-ca', names: [] },
     key: algorithm,
     expiry: '48h',
     now,
   });
-  const [key, subject] = [await generateKey(algorithm), { CN: 'etcd', names: [] }];
+  const key = await generateKey(algorithm);
+  const subject = { CN: 'etcd', names: [] };
   const { publicKey } = await readRequest(await createRequest({ key, subject, hosts: [] }));
   const usages = ['signing', 'server auth', 'client auth'] as const;
   const cert = await issue({ authority, publicKey, subject, hosts, uris: [], usages, expiry: '24h', now });

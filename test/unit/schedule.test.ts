@@ -40,7 +40,9 @@ describe('shards', () => {
 });
 
 describe('the job queue', () => {
-  const [host, integration, timed] = [job('hosts'), job('integration'), job('timed')];
+  const host = job('hosts');
+  const integration = job('integration');
+  const timed = job('timed');
 
   const idle = { idleCores: 1, secondsLeft: Number.POSITIVE_INFINITY, slowdown: 1 };
 

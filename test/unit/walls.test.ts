@@ -372,7 +372,8 @@ function folderGraph(sources: readonly Source[]): Graph {
   const graph = new Map<string, string[]>();
   for (const [path, targets] of fileGraph(sources))
     for (const target of targets) {
-      const [from, to] = [path.split('/').slice(0, -1), target.split('/').slice(0, -1)];
+      const from = path.split('/').slice(0, -1);
+      const to = target.split('/').slice(0, -1);
       const fork = from.findIndex((name, at) => name !== to[at]);
       if (fork === -1 || fork === to.length) continue;
       const folder = from.slice(0, fork + 1).join('/');

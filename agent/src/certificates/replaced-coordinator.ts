@@ -40,7 +40,8 @@ export async function permitNewCoordinator(host: Host, token: JoinToken, spec: M
 export async function refuseOtherCoordinator(host: AgentHost, agentCa: string): Promise<void> {
   const [identity, spec] = await Promise.all([host.store.identity(), effectiveSpec(host)]);
   if (identity === undefined || spec === undefined) return;
-  const [known, offered] = [readCertificate(identity.agentCa), readCertificate(agentCa)];
+  const known = readCertificate(identity.agentCa);
+  const offered = readCertificate(agentCa);
   // A renewed CA keeps its key, and a rotated CA has a higher generation. A new state directory has neither.
   if (known.publicKeySha256 === offered.publicKeySha256) return;
   if (caGeneration(offered.subject.CN) > caGeneration(known.subject.CN)) return;

@@ -5,10 +5,8 @@ const etcdUid = 998;
 
 /** Both sockets of a local connection to port 2379. */
 function pair(address: string, port: number, uid: number) {
-  const [server, client] = [
-    { address, port: 2379 },
-    { address, port },
-  ];
+  const server = { address, port: 2379 };
+  const client = { address, port };
   return [
     { local: server, remote: client, uid: etcdUid, inode: `server${port}` },
     { local: client, remote: server, uid, inode: `client${port}` },

@@ -27,7 +27,10 @@ interface World {
 function world({ answers = [], holders = [], observations = [withMember], sleepsAfter }: World) {
   const eventLines: string[] = [];
   const evidences: Evidence[] = [];
-  let [sent, locks, observationCount, nowMs] = [0, 0, 0, 0];
+  let sent = 0;
+  let locks = 0;
+  let observationCount = 0;
+  let nowMs = 0;
   const admin = {
     async lock() {
       const owner = holders[locks];

@@ -38,10 +38,12 @@ describe('etcd IDs', () => {
   });
 
   it('IDs depend on the token but not on the order of URLs or members', () => {
-    const [a, b] = ['https://10.0.0.1:2380', 'https://10.0.1.1:2380'];
+    const a = 'https://10.0.0.1:2380';
+    const b = 'https://10.0.1.1:2380';
     expect(bootstrapMemberId([a, b], 't')).toBe(bootstrapMemberId([b, a], 't'));
     expect(bootstrapMemberId([a, b], 't')).not.toBe(bootstrapMemberId([a, b], 'u'));
-    const [one, two] = [bootstrapMemberId([a], 't'), bootstrapMemberId([b], 't')];
+    const one = bootstrapMemberId([a], 't');
+    const two = bootstrapMemberId([b], 't');
     expect(clusterIdOf([one, two])).toBe(clusterIdOf([two, one]));
     expect(clusterIdOf([one])).not.toBe(clusterIdOf([one, two]));
   });

@@ -300,10 +300,8 @@ describe('real etcd with an invalid environment', () => {
       const { experimentalPrefix, v2Api } = featuresOf(parseEtcdVersion(text)!);
       const variable = { ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK: 'true', ETCD_DATA_DIR: '/dev/null/x' };
       const flags = ['--enable-v2=false', '--data-dir', '/dev/null/x'];
-      const [byVariable, byFlag] = [
-        new EtcdProcess(etcdBinary(text), variable),
-        new EtcdProcess(etcdBinary(text), {}, flags),
-      ];
+      const byVariable = new EtcdProcess(etcdBinary(text), variable);
+      const byFlag = new EtcdProcess(etcdBinary(text), {}, flags);
       await Promise.all([byVariable.exit(20_000), byFlag.exit(20_000)]);
       expect(environmentWarning.test(byVariable.log), `${text}: ${byVariable.log}`).toBe(!experimentalPrefix);
       expect(byFlag.log.includes('flag provided but not defined'), `${text}: ${byFlag.log}`).toBe(

@@ -87,7 +87,8 @@ describe('interoperability with cfssl', () => {
     const files = { caCsr: '{"CN":"ca"}', csr: '{"CN":"x"}' };
     for (const usage of [...words, 'key agreement', 'encipher only', 'decipher only', 's/mime'] as const) {
       const config = JSON.stringify({ signing: { default: { usages: [usage], expiry: '1h' } } });
-      const [theirs, made] = [gencert({ ...files, config }), await gencertWithPki({ ...files, config })];
+      const theirs = gencert({ ...files, config });
+      const made = await gencertWithPki({ ...files, config });
       const usagesOf = (pem: string) =>
         openssl('x509', '-in', file('u.pem', pem), '-noout', '-ext', 'keyUsage,extendedKeyUsage');
       expect(usagesOf(made.certificate), usage).toBe(usagesOf(theirs.leaf.cert));

@@ -60,7 +60,8 @@ function respelledMap(map: YAMLMap, shape: Shape, at: Location): Node {
  * because it often comes from an unset template variable.
  */
 function isOmittedIfEmpty(schema: z.ZodType): boolean {
-  const [omitted, empty] = [schema.safeParse(undefined), schema.safeParse({})];
+  const omitted = schema.safeParse(undefined);
+  const empty = schema.safeParse({});
   if (!omitted.success || schema.safeParse(null).success) return false;
   return (
     definitionOf(schema).type === 'record' || (empty.success && isDeepStrictEqual(omitted.data, empty.data))

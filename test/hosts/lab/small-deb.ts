@@ -52,7 +52,8 @@ export async function smallDeb(version: string): Promise<string> {
 
 /** Replaces the host's package sources with a local repository that contains this package. */
 export async function putIntoRepository(host: Host, deb: string): Promise<void> {
-  const [text, sums] = [await must('dpkg-deb', ['--field', deb]), await must('sha256sum', [deb])];
+  const text = await must('dpkg-deb', ['--field', deb]);
+  const sums = await must('sha256sum', [deb]);
   const size = statSync(deb).size;
   const entry = `Filename: ./${basename(deb)}\nSize: ${size}\nSHA256: ${sums.split(' ')[0]}`;
   host.write('/srv/repository/Packages', `${text.trimEnd()}\n${entry}\n`);

@@ -34,7 +34,8 @@ WantedBy=multi-user.target
 `;
 
 const ssl = '/etc/ssl/etcd/ssl';
-const [dataDir, walDir] = ['/var/lib/etcd', '/var/lib/etcd-wal'];
+const dataDir = '/var/lib/etcd';
+const walDir = '/var/lib/etcd-wal';
 /** Members are numbered from 1, so each has the name of the next host. */
 const memberName = ({ name }: Host) => `etcd${Number(name.at(-1)) + 1}`;
 

@@ -79,10 +79,8 @@ peer-transport-security:${tlsFiles}
     return { endpoints: clientUrls(lab), tls: files };
   });
   await startCluster(lab, 'etcd', server!);
-  const [root, patroni] = [
-    { user: 'root', password: 'Etcd.Root' },
-    { user: 'pg-meta', password: 'not-a-secret' },
-  ];
+  const root = { user: 'root', password: 'Etcd.Root' };
+  const patroni = { user: 'pg-meta', password: 'not-a-secret' };
   for (const command of [
     `user add root:${root.password}`,
     `user add pg-meta:${patroni.password}`,

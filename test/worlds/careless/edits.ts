@@ -115,7 +115,8 @@ export const edits: Readonly<Record<string, Edit>> = {
   unusablePort: {
     weight: 2,
     async edit({ topology, chance, site }) {
-      const [node, key] = [chance.pick(topology.nodes), chance.pick([...portKeys, 'agentPort'])];
+      const node = chance.pick(topology.nodes);
+      const key = chance.pick([...portKeys, 'agentPort']);
       const port = chance.happens(0.6)
         ? await site.occupy(node.address)
         : chance.pick([70_000, chance.pick(topology.nodes).peerPort]);
@@ -164,7 +165,8 @@ export const edits: Readonly<Record<string, Edit>> = {
   extraAddress: {
     weight: 2,
     async edit({ topology, chance, site }) {
-      const [node, address] = [chance.pick(topology.nodes), `127.0.0.${chance.int(200, 250)}`];
+      const node = chance.pick(topology.nodes);
+      const address = `127.0.0.${chance.int(200, 250)}`;
       if (chance.happens(0.5) || node.clientPort > 65_535)
         return `${node.name}.${set(node, [chance.pick(['ips', 'listenClient'])], [address])}`;
       await site.occupy(address, node.clientPort);

@@ -18,7 +18,9 @@ const { values } = parseArgs({
     verbose: { type: 'boolean', default: false },
   },
 });
-const [seeds, from, commands] = [positive('seeds'), positive('from'), positive('commands')];
+const seeds = positive('seeds');
+const from = positive('from');
+const commands = positive('commands');
 const modes = ['topology', 'certificates', 'hierarchies'] as const;
 const mode = modes.find((name) => name === values.mode) ?? usage(`--mode takes one of ${modes.join(', ')}`);
 const without = values.without?.split(',') ?? [];

@@ -97,7 +97,8 @@ const enumerations: Readonly<Record<string, readonly string[]>> = {
 };
 
 const suite = (key: string, cipher: string) => `TLS_ECDHE_${key}_WITH_${cipher}`;
-const [aes128, aes256] = ['AES_128_GCM_SHA256', 'AES_256_GCM_SHA384'] as const;
+const aes128 = 'AES_128_GCM_SHA256';
+const aes256 = 'AES_256_GCM_SHA384';
 
 /** The test clusters have ECDSA keys. */
 export const cipherSuites: Setting = {

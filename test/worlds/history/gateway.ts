@@ -34,10 +34,8 @@ export class Gateway {
   /** Every key with its value, revisions, version and lease, and the current users and roles. */
   async state(revision: string): Promise<object> {
     const { kvs } = await this.call('kv/range', { key: 'AA==', range_end: 'AA==', revision });
-    const [{ users = [] }, { roles = [] }] = [
-      await this.call('auth/user/list'),
-      await this.call('auth/role/list'),
-    ];
+    const { users = [] } = await this.call('auth/user/list');
+    const { roles = [] } = await this.call('auth/role/list');
     return {
       kvs,
       users: await Promise.all(

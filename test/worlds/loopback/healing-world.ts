@@ -180,7 +180,8 @@ export class HealingWorld {
     }
     // etcd can start serving just before its agent records the process.
     for (const node of nodes) {
-      const [pids, recorded] = [node.etcdPids(), node.etcdPid()];
+      const pids = node.etcdPids();
+      const recorded = node.etcdPid();
       if (pids.length !== 1 || pids[0] !== recorded)
         return `${node.name} runs etcd PIDs ${pids}, but its agent recorded ${recorded}`;
     }

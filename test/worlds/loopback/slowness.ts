@@ -50,7 +50,8 @@ export async function starve(node: Target, stallMs = 400): Promise<Undo> {
   const pid = pidOf(node);
   const group = join(cpuHierarchy, `etcd-agent-test-${pid}`);
   const original = join(cpuHierarchy, cpuGroupOf(pid));
-  const [quotaUs, periodUs] = [runMs * 1_000, (runMs + stallMs) * 1_000];
+  const quotaUs = runMs * 1_000;
+  const periodUs = (runMs + stallMs) * 1_000;
   mkdirSync(group);
   // The shell cleans up when its input closes, which also happens if the test runner is killed.
   const script = `

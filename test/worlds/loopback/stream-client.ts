@@ -219,7 +219,8 @@ export class StreamClient {
         const count = stream.stdout().split('keepalived').length - 1;
         if (lease.isRenewed) this.renewalGapMs = Math.max(this.renewalGapMs, performance.now() - renewedAtMs);
         if (count > renewals) {
-          [renewals, renewedAtMs] = [count, performance.now()];
+          renewals = count;
+          renewedAtMs = performance.now();
           lease.isRenewed = true;
         } else if (isOverdue()) lease.isLost = true;
       }

@@ -17,7 +17,8 @@ export function hasPrivateNames(): boolean {
 /** Runs this program again in such a namespace and returns its exit code. Requires root. */
 export function rerunWithPrivateNames(): number {
   const dir = workspace('names');
-  const [hosts, nsswitch] = [join(dir, 'hosts'), join(dir, 'nsswitch.conf')];
+  const hosts = join(dir, 'hosts');
+  const nsswitch = join(dir, 'nsswitch.conf');
   writeFileSync(hosts, localhost);
   writeFileSync(nsswitch, readFileSync('/etc/nsswitch.conf', 'utf8').replace(/^hosts:.*/m, 'hosts: files'));
   const script =

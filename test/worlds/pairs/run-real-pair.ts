@@ -84,7 +84,8 @@ async function play(
   const writer = await startWriter('after');
   await condition.awaitEffect?.(pair);
 
-  const [isStale, isLost] = [pair.missing === 'stale-state', pair.missing === 'host-lost'];
+  const isStale = pair.missing === 'stale-state';
+  const isLost = pair.missing === 'host-lost';
   const nodes = cluster.nodes.filter(({ name }) => !isLost || name !== pair.missingOn);
   const resumeFlags = pair.missing === 'etcd-down' ? ['--timeout', '45s'] : [];
   const operator = new Operator(cluster, isStale ? staleCopyOf(cluster) : cluster.stateDir, log, resumeFlags);

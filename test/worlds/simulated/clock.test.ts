@@ -67,7 +67,8 @@ it('never resolves a sleep of a simulated process that discards its timer callba
 
 it('skews the wall clock per host but shares the monotonic clock', () => {
   const clock = new SimClock();
-  const [right, fast] = [clock.forProcess(awake), clock.forProcess(awake, 60_000)];
+  const right = clock.forProcess(awake);
+  const fast = clock.forProcess(awake, 60_000);
   expect(fast.now().getTime() - right.now().getTime()).toBe(60_000);
   expect(fast.monotonicMs()).toBe(right.monotonicMs());
 });

@@ -133,7 +133,8 @@ function plantedIn(name: string): Planted {
 }
 
 function firstDifference(one: string, other: string): string {
-  const [left, right] = [one.split('\n'), other.split('\n')];
+  const left = one.split('\n');
+  const right = other.split('\n');
   const at = left.findIndex((line, index) => line !== right[index]);
   return `line ${at + 1}: ${left[at]} / ${right[at]}`;
 }

@@ -451,7 +451,8 @@ export class SimService {
 
   #fingerprint({ dataDir }: EtcdUnit): string | undefined {
     const { disk, bootId } = this.outside;
-    const [walDir, status] = [`${dataDir}/member/wal`, disk.status(dataDir)];
+    const walDir = `${dataDir}/member/wal`;
+    const status = disk.status(dataDir);
     const newest = disk.status(walDir).kind === 'directory' ? disk.list(walDir).at(-1) : undefined;
     if (newest === undefined || !('ino' in status)) return undefined;
     const sum = createHash('sha1')

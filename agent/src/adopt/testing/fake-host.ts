@@ -158,7 +158,8 @@ export class FakeHost {
   }
 
   spec(): MemberSpec {
-    const [peerURLs, clientURLs] = [['https://127.0.0.1:2380'], ['https://127.0.0.1:2379']];
+    const peerURLs = ['https://127.0.0.1:2380'];
+    const clientURLs = ['https://127.0.0.1:2379'];
     const memberId = 'fedcba9876543210';
     return {
       ...{ generation: 1, node: 'etcd0', memberId, healing: healingPolicySchema.parse({}), unwanted: [] },

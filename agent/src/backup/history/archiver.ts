@@ -156,7 +156,8 @@ export class Archiver {
     const position = this.spec() && this.timeline.position;
     if (position?.history !== this.history) {
       this.history = position?.history;
-      [this.samples, this.backlog] = [[], []];
+      this.samples = [];
+      this.backlog = [];
       this.uploadSinceMs = this.noBaseSinceMs = this.failure = this.replayFailure = undefined;
       this.loop.wake();
     }
@@ -173,7 +174,9 @@ export class Archiver {
 
   private run(flush: boolean): Promise<void> {
     return this.rounds.run(async () => {
-      const [spec, { position }, { failure }] = [this.spec(), this.timeline, this];
+      const spec = this.spec();
+      const { position } = this.timeline;
+      const { failure } = this;
       if (spec === undefined || position === undefined || this.loop.isClosed) return this.stopWorker();
       if (failure && !flush && this.nowMs - failure.atMs < Math.min(500 * 2 ** failure.count, restartMsMax))
         return;

@@ -61,7 +61,8 @@ export class Timeline {
   /** @param isForced queries etcd and records the result even if nothing has changed */
   poll(isForced: boolean): Promise<void> {
     return this.polls.run(async () => {
-      const [previous, next] = [this.position, await this.observe(isForced)];
+      const previous = this.position;
+      const next = await this.observe(isForced);
       this.isCurrent = next !== undefined;
       const isSameHistory = next?.history === previous?.history;
       this.isQuiet =

@@ -114,10 +114,8 @@ class Source {
    */
   async everything(earlier: number): Promise<object> {
     const all = { key: 'AA==', range_end: 'AA==' };
-    const [now, before] = [
-      await this.call('kv/range', all),
-      await this.call('kv/range', { ...all, revision: earlier }),
-    ];
+    const now = await this.call('kv/range', all);
+    const before = await this.call('kv/range', { ...all, revision: earlier });
     const leases = this.ctl('lease', 'list').match(/^[0-9a-f]{8,}$/gm) ?? [];
     const leaseTtls = leases.map((id) =>
       this.ctl('lease', 'timetolive', id).replace(/remaining\(\d+s\)/, ''),
@@ -222,7 +220,8 @@ describe(`a snapshot of etcd ${version}`, () => {
       if (deleted) await source.call('kv/deleterange', { key: keys[key] });
       else await source.call('kv/put', { key: keys[key], value, lease: lease === 0 ? 0 : 1000 + lease });
     }
-    const [compacted, earlier] = [40, 90];
+    const compacted = 40;
+    const earlier = 90;
     await source.call('kv/compaction', { revision: compacted, physical: true });
     const saved = join(home, 'random.db');
     source.ctl('snapshot', 'save', saved);

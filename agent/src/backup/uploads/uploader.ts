@@ -146,7 +146,8 @@ export class Uploader {
   private attempt(): Promise<UploadResult | undefined> {
     return this.attempts.run(async () => {
       const { signal } = this.worker;
-      const [config, spec] = [await this.store.config(), await this.host.store.spec()];
+      const config = await this.store.config();
+      const spec = await this.host.store.spec();
       if (config === undefined || spec === undefined) return undefined;
       const { latest, newest } = progressAt(config, await this.store.progress());
       if (latest === null) return undefined;

@@ -51,7 +51,8 @@ async function memoryLockProblem(
 ): Promise<string | undefined> {
   const pid = isOptionEnabled(settings.options, 'MEMORY_MLOCK') ? await etcd.pid() : undefined;
   if (pid === undefined) return undefined;
-  const [limit, quota] = [await lockableBytes(pid), effectiveQuota(settings)];
+  const limit = await lockableBytes(pid);
+  const quota = effectiveQuota(settings);
   if (limit > quota) return undefined;
   return `cannot mlock a database of up to ${sizeText(quota)}: its locked memory limit (LimitMEMLOCK) is ${sizeText(limit)}`;
 }

@@ -111,7 +111,8 @@ export class OfflineDefrag {
     { etcd: { dataDir } }: MemberSpec,
     observe: () => Promise<T>,
   ): Promise<T> {
-    const [before, running] = [this.phase, this.running];
+    const before = this.phase;
+    const running = this.running;
     this.owesStart ??= this.findInterrupted(dataDir);
     const owesStart = await this.owesStart;
     const seen = await observe();
@@ -249,7 +250,8 @@ export class OfflineDefrag {
    */
   private async catchUp({ connection, fileBytes }: Job): Promise<number> {
     const { clock, connectEtcd } = this.host;
-    const [beganMs, forMs] = [clock.monotonicMs(), catchUpMsMax + fileBytes * loadMsPerByte];
+    const beganMs = clock.monotonicMs();
+    const forMs = catchUpMsMax + fileBytes * loadMsPerByte;
     const admin = await connectEtcd(connection);
     try {
       for (;;) {

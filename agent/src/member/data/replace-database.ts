@@ -47,7 +47,8 @@ export const linuxDatabaseFile: DatabaseFile = {
   unstage: (dataDir) => linuxFiles.removeTree(stagingOf(dataDir)),
 
   async defragment(host, tool, dataDir, limits) {
-    const [path, copy] = [databaseOf(dataDir), databaseOf(stagingOf(dataDir))];
+    const path = databaseOf(dataDir);
+    const copy = databaseOf(stagingOf(dataDir));
     const original = await lstat(path);
     // These calls are not recursive, so that they cannot recreate a data directory that has been moved aside.
     for (const directory of [dirname(dirname(copy)), dirname(copy)])

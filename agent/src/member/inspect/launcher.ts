@@ -48,7 +48,8 @@ async function unit(
       word.slice(word.indexOf('=') + 1),
     ]),
   );
-  const [read, unreadable]: [string[], string[]] = [[], []];
+  const read: string[] = [];
+  const unreadable: string[] = [];
   for (const { path, isOptional } of sources.environmentFiles) {
     const text = await files.readText(path).catch(() => undefined);
     if (text !== undefined) read.push(path);

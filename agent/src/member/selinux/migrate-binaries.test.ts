@@ -26,7 +26,8 @@ let to: string;
 
 beforeEach(() => {
   home = mkdtempSync(join(tmpdir(), 'migrate-binaries-'));
-  [from, to] = [join(home, 'lib/etcd'), join(home, 'libexec/etcd')];
+  from = join(home, 'lib/etcd');
+  to = join(home, 'libexec/etcd');
   for (const [version, sha256] of Object.entries(checksums)) {
     mkdirSync(join(from, version), { recursive: true });
     writeFileSync(join(from, version, 'etcd'), version, { mode: 0o755 });

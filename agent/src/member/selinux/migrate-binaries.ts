@@ -47,7 +47,8 @@ async function copyVersion(files: Files, from: string, to: string): Promise<void
 }
 
 async function copyCurrent(files: Files, from: string, to: string): Promise<void> {
-  const [before, after] = [join(from, 'current'), join(to, 'current')];
+  const before = join(from, 'current');
+  const after = join(to, 'current');
   if (!(await files.exists(before))) return files.remove(after);
   await switchLink(after, await readlink(before));
   if (!(await files.exists(join(after, 'etcd')))) throw new Error(`${before} is not a complete installation`);

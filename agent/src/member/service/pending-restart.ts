@@ -37,7 +37,8 @@ export async function pendingRestart(
 
 /** Returns the names of the environment variables that changed, ignoring any that etcd reads only on its first start. */
 export function changedSettings(running: string, next: string): string[] {
-  const [before, after] = [parseEnvFile(running).values, parseEnvFile(next).values];
+  const before = parseEnvFile(running).values;
+  const after = parseEnvFile(next).values;
   return [...new Set([...before.keys(), ...after.keys()])]
     .filter((key) => !firstStartKeys.includes(key) && before.get(key) !== after.get(key))
     .sort();

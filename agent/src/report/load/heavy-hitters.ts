@@ -51,7 +51,10 @@ export class HeavyHitters {
     accumulate(counter, write);
     counter.otherUsers ||= write.user !== counter.user;
     counter.lead += write.user === counter.user ? write.bytes : -write.bytes;
-    if (counter.lead < 0) [counter.user, counter.lead] = [write.user, -counter.lead];
+    if (counter.lead < 0) {
+      counter.user = write.user;
+      counter.lead = -counter.lead;
+    }
   }
 
   /** Selects the name with the most bytes, then those with the largest share of any total, and sorts them by bytes. */

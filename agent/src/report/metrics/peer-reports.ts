@@ -64,7 +64,8 @@ export class PeerReports {
 
   /** Returns true if every peer has responded at least once. */
   private async poll(): Promise<boolean> {
-    const [spec, self] = [await this.host.store.spec(), this.identity()];
+    const spec = await this.host.store.spec();
+    const self = this.identity();
     if (spec === undefined || self === undefined) return false;
     const peers = spec.agents.filter(({ name }) => name !== spec.node && !spec.unwanted.includes(name));
     const answers = await Promise.all(

@@ -14,7 +14,9 @@ async function listen(server: Server): Promise<number> {
 
 /** Returns a function that scrapes `etcd` through a relay. */
 async function relayTo(etcd: RequestListener, msMax = 60_000) {
-  const [spec, subject, now] = [{ algo: 'ecdsa', size: 256 } as const, { CN: 'etcd', names: [] }, new Date()];
+  const spec = { algo: 'ecdsa', size: 256 } as const;
+  const subject = { CN: 'etcd', names: [] };
+  const now = new Date();
   const authority = await createAuthority({ subject: { CN: 'ca', names: [] }, key: spec, expiry: '1h', now });
   const key = await generateKey(spec);
   const { publicKey } = await readRequest(await createRequest({ key, subject }));

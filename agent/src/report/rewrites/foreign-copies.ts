@@ -21,7 +21,8 @@ export async function keepCopy(
   { path, bytes, sha256, at }: ForeignVersion,
 ): Promise<string | undefined> {
   if (bytes.length > copyBytesMax) return undefined;
-  const [prefix, suffix] = [`${basename(path)}.`, `.${sha256.slice(0, 8)}`];
+  const prefix = `${basename(path)}.`;
+  const suffix = `.${sha256.slice(0, 8)}`;
   await files.makeDirectory(directory, { mode: 0o700 });
   const older = (await files.list(directory)).filter((name) => name.startsWith(prefix));
   // A tool writes the same content on every run. Reusing the copy keeps it from displacing the other versions.

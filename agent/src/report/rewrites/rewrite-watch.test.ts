@@ -38,7 +38,8 @@ let healing: { mode: string; pause?: { until: string } };
 
 beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), 'rewrites-'));
-  const [stateDir, etcdConfigDir] = [join(dir, 'agent'), join(dir, 'etc')];
+  const stateDir = join(dir, 'agent');
+  const etcdConfigDir = join(dir, 'etc');
   config = configSchema.parse({
     stateDir,
     etcdConfigDir,

@@ -198,8 +198,10 @@ export class Notifier {
       this.refresh();
       return checkMsMax;
     }
-    const [cluster, { delayMs }] = [spec.cluster.name, spec.webhook];
-    const [{ history }, findings] = [await heal.read(), await this.parts.findings()];
+    const cluster = spec.cluster.name;
+    const { delayMs } = spec.webhook;
+    const { history } = await heal.read();
+    const findings = await this.parts.findings();
     const before = { firing: outbox.state.firing, changedAtMs: this.changedAtMs };
     const moment = { cluster, delayMs, nowMs: clock.monotonicMs(), wallMs: clock.now().getTime() };
     // The last agent that sees a problem resolves it. Each publishes the end before it asks, so two cannot both wait.

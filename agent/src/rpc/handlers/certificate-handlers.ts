@@ -170,7 +170,8 @@ function revoke(added: Revocations, { host, reconciler: { mutex } }: CallContext
     if (hadLists) return {};
     // The revocation lists were just created, so add their paths to etcd.conf. etcd starts using them at its next
     // restart.
-    const [spec, conf] = [await effectiveSpec(host), await viewConf(host)];
+    const spec = await effectiveSpec(host);
+    const conf = await viewConf(host);
     if (spec !== undefined && conf.kind === 'present')
       await installConf(host, spec, conf.initialClusterState === 'new' ? 'new' : 'existing');
     return {};

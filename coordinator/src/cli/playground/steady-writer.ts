@@ -91,7 +91,8 @@ class Writer implements SteadyWriter {
       const usable = this.admins.filter((admin) => (avoidUntil.get(admin) ?? 0) <= nowMs);
       const all = usable.length === 0 ? this.admins : usable;
       const admin = all[tries % all.length]!;
-      const [key, value] = [`steady/${tries}`, `written at ${new Date().toISOString()}`];
+      const key = `steady/${tries}`;
+      const value = `written at ${new Date().toISOString()}`;
       try {
         await admin.put(key, value);
         this.acknowledged.set(key, value);

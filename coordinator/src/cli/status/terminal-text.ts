@@ -31,7 +31,8 @@ export function wrap(text: string, columns: number): string[] {
 const doubleWidth = /[\p{sc=Han}\p{sc=Hangul}\p{Emoji_Presentation}\u3000-\u30ff\uff01-\uff60]/u;
 
 function prefixOf(text: string, columns: number): string {
-  let [width, length] = [0, 0];
+  let width = 0;
+  let length = 0;
   for (const character of text) {
     width += doubleWidth.test(character) ? 2 : 1;
     if (width > columns) break;

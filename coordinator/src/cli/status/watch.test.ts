@@ -172,10 +172,8 @@ test('no step is suggested while a command changes the cluster, unless the quoru
     'etcd2 is down',
     nextStep('on etcd2: systemctl start etcd; then run the same command again'),
   ];
-  const [note, step] = [
-    { kind: 'note', text: notes[0] },
-    { kind: 'next', text: 'on etcd2: systemctl start etcd' },
-  ];
+  const note = { kind: 'note', text: notes[0] };
+  const step = { kind: 'next', text: 'on etcd2: systemctl start etcd' };
   expect(adviceOf(notes, 'degraded', null)).toEqual([note, step]);
   expect(adviceOf(notes, 'degraded', 'restart')).toEqual([note]);
   expect(adviceOf(notes, 'noQuorum', 'restart')).toEqual([note, step]);

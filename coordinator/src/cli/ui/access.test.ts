@@ -36,7 +36,8 @@ test('a sign-in link fits on one line of an 80-column terminal, so that it can b
 test('a new sign-in link invalidates an unused one and later expires, while existing sessions stay valid', () => {
   const { clock, access, get, signIn } = setUp();
   const { base, cookie } = signIn();
-  const [replaced, newest] = [access.newLink(), access.newLink()];
+  const replaced = access.newLink();
+  const newest = access.newLink();
   expect(get(replaced)).toMatchObject({ status: 401 });
   clock.nowMs += tokenLifeMs + 1;
   expect(get(newest)).toMatchObject({ status: 401 });
@@ -45,7 +46,8 @@ test('a new sign-in link invalidates an unused one and later expires, while exis
 
 test("a request without this server's cookie is refused and does not reveal the cookie's path", () => {
   const { get, signIn } = setUp();
-  const [own, other] = [signIn(), setUp().signIn()];
+  const own = signIn();
+  const other = setUp().signIn();
   expect(other.base).not.toBe(own.base);
   for (const url of ['/', own.base, `${own.base}events`, `${own.base}?token=`, other.link, '/%', '*'])
     for (const cookie of [undefined, other.cookie, `${own.cookie}0`, 'é']) {

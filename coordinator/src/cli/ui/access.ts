@@ -72,6 +72,7 @@ function refuse(status: 401 | 403 | 405, why: string): Decision {
 }
 
 function isSame(given: string, secret: string): boolean {
-  const [a, b] = [Buffer.from(given), Buffer.from(secret)];
+  const a = Buffer.from(given);
+  const b = Buffer.from(secret);
   return a.length === b.length && timingSafeEqual(a, b);
 }

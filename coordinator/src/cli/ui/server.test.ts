@@ -21,7 +21,8 @@ async function setUp() {
   });
   onTestFinished(() => server.close());
   const { headers } = await fetch(server.newLink(), { redirect: 'manual' });
-  const [base, cookie] = [headers.get('location')!, headers.get('set-cookie')!.split(';')[0]!];
+  const base = headers.get('location')!;
+  const cookie = headers.get('set-cookie')!.split(';')[0]!;
   const open = (file: string) =>
     new Promise<IncomingMessage>((resolve, reject) => {
       const options = {

@@ -84,7 +84,8 @@ test('only the newest entries are kept', async () => {
 });
 
 test('an unfinished command is shown as running while the state directory is locked, otherwise as failed, and without its details', async () => {
-  const [state, timeline] = [await emptyState(), new Timeline()];
+  const state = await emptyState();
+  const timeline = new Timeline();
   const lines = [
     { at: at(1), by: 'root', action: 'token', outcome: 'ok', detail: { tokenId: 'private' } },
     { at: at(2), by: 'root', action: 'restart', operation: 'x', event: 'began', plan: ['private'] },

@@ -114,7 +114,8 @@ function firewalld(node: Node, ports: readonly FirewallPort[], unreachable: read
   return [...new Set(ports.map(({ zone }) => zone))].map((zone) => {
     const inZone = ports.filter((each) => each.zone === zone);
     const inState = (state: FirewallPort['state']) => inZone.filter((each) => each.state === state);
-    const [closed, temporary] = [inState('closed'), inState('runtimeOnly')];
+    const closed = inState('closed');
+    const temporary = inState('runtimeOnly');
     const wrong = [...closed, ...temporary];
     if (wrong.length === 0)
       return finding(node, 'firewalld', 'ok', `zone ${zone} allows ${portList(inZone)}`);

@@ -127,7 +127,9 @@ it('revokes the leftover certificates of a removed node, except those shared wit
 });
 
 it('after a host is reinstalled, revokes its previous certificates but not its current one', async () => {
-  const [previous, pem] = [await recordedFor('n0'), await recordedFor('n0'), await recordedFor('n1')];
+  const previous = await recordedFor('n0');
+  const pem = await recordedFor('n0');
+  await recordedFor('n1');
   const certificates = { etcd: pem, peer: pem, etcdCa: pem, peerCa: pem };
   await revokePreviousHosts(state, [
     fakeLink(cluster.nodeAddresses[0]!, { 'pki.installed': () => ({ certificates }) }),

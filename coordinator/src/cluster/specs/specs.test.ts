@@ -35,7 +35,8 @@ describe('the per-node configurations (specs) generated from any valid topology'
   it('include the maintenance policy only if it is configured, and it is not an etcd setting', () => {
     fc.assert(
       fc.property(validTopology, (written) => {
-        const [off, on] = [inputsOf(written), inputsOf({ ...written, maintenance: {} })];
+        const off = inputsOf(written);
+        const on = inputsOf({ ...written, maintenance: {} });
         expect(memberSpecs(off, 1)[0]).not.toHaveProperty('maintenance');
         expect(specDigests(on).specsSha256).not.toBe(specDigests(off).specsSha256);
         expect(specDigests(on).settingsSha256).toBe(specDigests(off).settingsSha256);

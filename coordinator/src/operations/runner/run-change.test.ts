@@ -18,7 +18,9 @@ let steps: string[];
 
 beforeEach(async () => {
   ({ state } = (await bootstrappedTestCluster()).cluster);
-  [phases, shown, steps] = [[], [], ['restart n0']];
+  phases = [];
+  shown = [];
+  steps = ['restart n0'];
 });
 
 function enter<T>(phase: string, value: T): T {

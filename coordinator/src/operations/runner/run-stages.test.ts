@@ -4,7 +4,8 @@ import { runStages } from './run-stages.js';
 
 /** Confirms two stages that may each restart `a`. The second stage then plans `effects`. */
 async function run(effects: readonly string[], answer = 'y') {
-  const [questions, acted]: [string[], string[]] = [[], []];
+  const questions: string[] = [];
+  const acted: string[] = [];
   const ask = async (question: string) => {
     questions.push(question);
     return answer;

@@ -61,7 +61,8 @@ export async function runStages<S extends Stage, P extends StagedPlan<S>>(
 ): Promise<StagedOutcome<P>> {
   const refused = (error: unknown) => Promise.reject(withNothingChanged(error));
   const plan = await change.plan().catch(refused);
-  let [done, hasActed] = [0, false];
+  let done = 0;
+  let hasActed = false;
   const progress = () => ({ plan, done, hasActed, notes: hasActed ? [] : [unchanged] });
   if (options.dryRun === true) return { kind: 'planned', ...progress() };
   if (plan.stages.length === 0) {

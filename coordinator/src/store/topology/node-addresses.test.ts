@@ -122,7 +122,8 @@ describe('node address resolution', () => {
       fc.property(validTopology, (written) => {
         const found = nodeAddresses(written);
         for (const nodeAddress of found) {
-          const [client, peer] = [new URL(nodeAddress.clientURL), new URL(nodeAddress.peerURL)];
+          const client = new URL(nodeAddress.clientURL);
+          const peer = new URL(nodeAddress.peerURL);
           expect([client.protocol, peer.protocol]).toEqual(['https:', 'https:']);
           expect([Number(client.port), Number(peer.port)]).toEqual([
             nodeAddress.clientPort,
@@ -169,7 +170,8 @@ describe('the expected member and cluster IDs', () => {
     fc.assert(
       fc.property(validTopology, (written) => {
         const found = nodeAddresses(written);
-        const [one, other] = [expectedIds(found, 'token-1'), expectedIds(found, 'token-2')];
+        const one = expectedIds(found, 'token-1');
+        const other = expectedIds(found, 'token-2');
         expect(one.clusterId).not.toBe(other.clusterId);
         const ids = new Set([...one.members, ...other.members].map(({ memberId }) => memberId));
         expect(ids.size).toBe(2 * found.length);

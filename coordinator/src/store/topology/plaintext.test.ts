@@ -63,7 +63,8 @@ it.each([
 
 it('turning off http is written to the stored topology one node at a time', () => {
   const text = textOf('plaintext: { listenClient: [address], peers: true }');
-  const [before, after] = [parse(text), parse(textOf(''))];
+  const before = parse(text);
+  const after = parse(textOf(''));
   expect(movesOf(nodeAddressesOf(before), nodeAddressesOf(after)).map(movesEtcd)).toEqual([true, true]);
   expect(nodeAddressesOf(parse(withNodeAddress(text, before, after, 'a')))).toEqual([
     nodeAddressesOf(after)[0],

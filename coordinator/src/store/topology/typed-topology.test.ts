@@ -142,7 +142,8 @@ function retyped(value: unknown, isWord: boolean): string[] {
 /** Writes the sample with another spelling of the key or the value at `path`. */
 function written(sample: object, path: Path, change: { key: string } | { value: string }): string {
   const copy = JSON.parse(JSON.stringify(sample));
-  const [parent, key] = [valueAt(copy, path.slice(0, -1)) as Record<string, unknown>, path.at(-1)!];
+  const parent = valueAt(copy, path.slice(0, -1)) as Record<string, unknown>;
+  const key = path.at(-1)!;
   if ('value' in change) parent[key] = 'PLACEHOLDER';
   else {
     const value = parent[key];

@@ -108,7 +108,8 @@ async function clusterVersionIn(file: BoltFile): Promise<string | undefined> {
 async function alarmsIn(file: BoltFile): Promise<Alarm[]> {
   const alarms: Alarm[] = [];
   for await (const { key } of entriesOf(file, 'alarm', alarmsMax)) {
-    let [whose, type] = [0n, 0n];
+    let whose = 0n;
+    let type = 0n;
     for (const fields = new FieldReader(key); fields.next(); ) {
       if (fields.field === 1) whose = BigInt(fields.uint64());
       else if (fields.field === 2) type = BigInt(fields.uint64());

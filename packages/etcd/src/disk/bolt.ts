@@ -327,7 +327,8 @@ class Page {
 
   /** Returns the index of the last element whose key is at most `key`, or -1 if there is none. */
   lastNotAbove(key: Uint8Array): number {
-    let [low, high] = [0, this.count];
+    let low = 0;
+    let high = this.count;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (Buffer.compare(this.keyAt(middle), key) <= 0) low = middle + 1;

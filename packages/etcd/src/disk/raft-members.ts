@@ -67,7 +67,8 @@ export function readSnapMembers(bytes: Uint8Array): RaftMembers & { readonly sto
  * entry is invalid.
  */
 function readConfChange({ index, data }: ConfChangeEntry): ConfChange | undefined {
-  let [type, id]: [number | bigint, number | bigint] = [0, 0];
+  let type: number | bigint = 0;
+  let id: number | bigint = 0;
   let context: Uint8Array = new Uint8Array();
   for (const fields = new FieldReader(bytesOf(data, 4)); fields.next(); ) {
     if (fields.field === 2) type = fields.uint64();

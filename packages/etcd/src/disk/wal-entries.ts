@@ -73,7 +73,9 @@ export class WalEntryReader {
         if (this.successor === undefined) return;
       } else {
         if (stop === 'invalid') throw new Malformed(`${this.segment} is damaged at byte ${this.offset}`);
-        [this.segment, this.successor, this.offset] = [this.successor, undefined, 0];
+        this.segment = this.successor;
+        this.successor = undefined;
+        this.offset = 0;
       }
     }
   }

@@ -257,7 +257,8 @@ describe('a damaged WAL', () => {
   });
 
   it('is corrupt if a segment is missing or the first record is invalid', () => {
-    const [first, second] = [sample(), new SegmentWriter()];
+    const first = sample();
+    const second = new SegmentWriter();
     const third = new SegmentWriter(new SegmentWriter(first).entry(3, 22));
     expect(read([first.done(), third.done()])).toMatchObject({
       kind: 'corrupt',

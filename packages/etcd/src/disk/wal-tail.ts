@@ -326,7 +326,8 @@ function isZero(bytes: Uint8Array): boolean {
 
 /** Compares by term, then by index, as raft does. Negative if `a` is older than `b`, zero if equal, positive if newer. */
 export function comparePositions(a: RaftPosition, b: RaftPosition): number {
-  const [terms, indexes] = [BigInt(a.term) - BigInt(b.term), BigInt(a.index) - BigInt(b.index)];
+  const terms = BigInt(a.term) - BigInt(b.term);
+  const indexes = BigInt(a.index) - BigInt(b.index);
   return Number(terms === 0n ? (indexes > 0n ? 1n : indexes < 0n ? -1n : 0n) : terms > 0n ? 1n : -1n);
 }
 

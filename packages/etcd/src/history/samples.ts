@@ -46,13 +46,15 @@ export function samplesAround(
   samples: readonly RevisionSample[],
   revision: number,
 ): readonly [before: RevisionSample, after: RevisionSample] | undefined {
-  let [low, high] = [0, samples.length];
+  let low = 0;
+  let high = samples.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (samples[middle]!.revision < revision) low = middle + 1;
     else high = middle;
   }
-  const [before, after] = [samples[low - 1], samples[low]];
+  const before = samples[low - 1];
+  const after = samples[low];
   return before && after && Math.abs(after.atMs - before.atMs) <= 3 * earlyMsMax
     ? [before, after]
     : undefined;

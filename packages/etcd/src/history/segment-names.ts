@@ -69,7 +69,8 @@ export function logExtent(
   index: number,
   snapshot: Moment,
 ): { readonly until: Moment; readonly afterGap: number | null } {
-  const [reached, newest] = [unbrokenAfter(segments, index).at(-1), segments.at(-1)];
+  const reached = unbrokenAfter(segments, index).at(-1);
+  const newest = segments.at(-1);
   return {
     until:
       reached && reached.revision >= snapshot.revision

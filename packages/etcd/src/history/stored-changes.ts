@@ -39,7 +39,8 @@ export async function scanStoredChanges(
       // A compaction during the scan can pass the changes that were already read.
       if (revision <= compacted) return Math.min(compacted, oldest - 1);
       if (!(await take(decodeChange(key, value)))) return undefined;
-      [before, oldest] = [key, revision];
+      before = key;
+      oldest = revision;
     }
     if (records.length === 0) return Math.min(compacted, oldest - 1);
   }
@@ -112,7 +113,8 @@ async function readIsolated(
 
 async function readRecords(readAt: ReadAt, start: Uint8Array, direction: 1 | -1, count: number) {
   const file = await BoltFile.open(readAt);
-  const [keys, meta] = [await file.bucket('key'), await file.bucket('meta')];
+  const keys = await file.bucket('key');
+  const meta = await file.bucket('meta');
   if (keys === undefined || meta === undefined) throw new BoltError('the file is not an etcd database');
   const compaction = await file.get(meta, 'scheduledCompactRev');
   const records: { readonly key: Uint8Array; readonly value: Uint8Array }[] = [];

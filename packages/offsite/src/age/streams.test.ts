@@ -6,7 +6,8 @@ import { generateIdentity } from './identity.js';
 import { decrypt, encrypt } from './streams.js';
 
 const chunk = 64 * 1024;
-const [key, otherKey] = [await generateIdentity(), await generateIdentity()];
+const key = await generateIdentity();
+const otherKey = await generateIdentity();
 
 function* inPieces(bytes: Uint8Array, size: number): Generator<Uint8Array> {
   for (let offset = 0; offset < bytes.length; offset += size) yield bytes.subarray(offset, offset + size);

@@ -3,7 +3,8 @@ const entities: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>',
 
 /** Returns the raw content of each `<name>` element. */
 export function elements(xml: string, name: string): string[] {
-  const [open, close] = [`<${name}>`, `</${name}>`];
+  const open = `<${name}>`;
+  const close = `</${name}>`;
   const found: string[] = [];
   for (let start = xml.indexOf(open); start !== -1; ) {
     const end = xml.indexOf(close, start);

@@ -42,7 +42,8 @@ export function networkOf({ nodes, links, partition }: LiveCluster): Network {
   const placed = ordered.map((node, index) => ({ node, ...points[index]! }));
   const edges = placed.flatMap((a, index) =>
     placed.slice(index + 1).flatMap((b): Edge[] => {
-      const [sideA, sideB] = [sideOf(a.node), sideOf(b.node)];
+      const sideA = sideOf(a.node);
+      const sideB = sideOf(b.node);
       const edge = edgeBetween(a, b, links);
       const crossesPartition = sideA !== sideB && sideA !== -1 && sideB !== -1;
       return edge.links.length === 0 ? [] : [{ ...edge, crossesPartition }];

@@ -79,7 +79,8 @@ function problemsOf(link: Link): AuthorityProblem[] {
 }
 
 function* dates({ x509, now }: Link): Problems {
-  const [from, to] = [new Date(x509.validFrom), new Date(x509.validTo)];
+  const from = new Date(x509.validFrom);
+  const to = new Date(x509.validTo);
   const remainingMs = to.getTime() - now.getTime();
   if (Number.isNaN(from.getTime() + remainingMs))
     yield fatal('has an invalid date', reissue('with valid dates'));

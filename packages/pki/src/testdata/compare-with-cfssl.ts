@@ -70,7 +70,8 @@ export async function compareWithCfssl(files: {
   profile?: string;
 }) {
   const beganMs = Date.now();
-  const [theirs, made] = [gencert(files), await gencertWithPki(files)];
+  const theirs = gencert(files);
+  const made = await gencertWithPki(files);
   for (const [mine, real] of [
     [made.authority.certificate, theirs.ca.cert],
     [made.certificate, theirs.leaf.cert],

@@ -31,7 +31,8 @@ const byUuid = '/dev/disk/by-uuid';
 
 /** Returns the file system that contains `path`. If the path does not exist, uses its nearest existing ancestor. */
 export async function fileSystemOf(path: string): Promise<FileSystemView> {
-  const [mounts, place] = [await readMounts(), await realpath(await nearestExisting(path))];
+  const mounts = await readMounts();
+  const place = await realpath(await nearestExisting(path));
   const mount = mountAt(mounts, place);
   if (mount === undefined) {
     throw new Error(`no mount found for ${place} in /proc/self/mountinfo`);
@@ -50,7 +51,8 @@ export async function readMounts(): Promise<readonly Mount[]> {
 export function parseMountInfo(text: string): readonly Mount[] {
   return text.split('\n').flatMap((line) => {
     // A single hyphen terminates the variable-length list of optional fields.
-    const [left, right] = [line.split(' - ')[0], line.split(' - ').slice(1).join(' - ')];
+    const left = line.split(' - ')[0];
+    const right = line.split(' - ').slice(1).join(' - ');
     const [, , device, , mountPoint] = (left ?? '').split(' ');
     const [fileSystemType, source] = right.split(' ');
     return device && mountPoint && fileSystemType && source !== undefined

@@ -5,7 +5,9 @@
 import * as fs from 'node:fs';
 import { promisify } from 'node:util';
 
-const [open, read, close] = [promisify(fs.open), promisify(fs.read), promisify(fs.close)];
+const open = promisify(fs.open);
+const read = promisify(fs.read);
+const close = promisify(fs.close);
 
 /** Returns the filled part of `buffer`, which is shorter than the buffer only at the end of the file. */
 export async function readInto(path: string, offset: number, buffer: Uint8Array): Promise<Uint8Array> {

@@ -133,7 +133,8 @@ class Arrivals {
     if (this.failure !== undefined) await Promise.race([this.lost, pause()]);
     if (this.failure !== undefined) throw this.failure;
     const { chunks } = this;
-    [this.chunks, this.bytes] = [[], 0];
+    this.chunks = [];
+    this.bytes = 0;
     if (this.stream.isPaused()) this.stream.resume();
     return chunks;
   }

@@ -15,8 +15,11 @@ export class WalChecksum {
 
   /** Returns the checksum of the bytes before `offset`. */
   async upTo(files: Files, path: string, offset: number): Promise<string> {
-    if (path !== this.path || offset < this.offset)
-      [this.path, this.offset, this.hash] = [path, 0, createHash('sha1')];
+    if (path !== this.path || offset < this.offset) {
+      this.path = path;
+      this.offset = 0;
+      this.hash = createHash('sha1');
+    }
     while (this.offset < offset) {
       const bytes = await files.readRange(
         path,

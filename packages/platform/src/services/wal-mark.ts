@@ -147,13 +147,19 @@ async function writtenEnd(files: Files, path: string, from: number): Promise<num
   for (let step = 1; written + step < unwritten; step *= 2) {
     const found = await endIn(written + step);
     if (found === undefined) unwritten = written + step;
-    else [written, end] = [written + step, found];
+    else {
+      written = written + step;
+      end = found;
+    }
   }
   while (unwritten - written > 1) {
     const middle = Math.floor((written + unwritten) / 2);
     const found = await endIn(middle);
     if (found === undefined) unwritten = middle;
-    else [written, end] = [middle, found];
+    else {
+      written = middle;
+      end = found;
+    }
   }
   return end;
 }
@@ -166,7 +172,8 @@ const zeros = Buffer.alloc(pageBytes);
  */
 function lastWritten(bytes: Uint8Array): number | undefined {
   const isEmpty = (from: number, to: number) => zeros.compare(bytes, from, to, 0, to - from) === 0;
-  let [from, to] = [0, bytes.length];
+  let from = 0;
+  let to = bytes.length;
   if (isEmpty(from, to)) return undefined;
   while (to - from > 1) {
     const middle = Math.floor((from + to) / 2);

@@ -51,11 +51,9 @@ export async function spawnSupervised(
   logFile: string,
   marker: string,
 ): Promise<SpawnOutcome> {
-  const [environment, owner, log] = [
-    await environmentOf(files, unit),
-    await ownerOf(unit),
-    await openLog(logFile),
-  ];
+  const environment = await environmentOf(files, unit);
+  const owner = await ownerOf(unit);
+  const log = await openLog(logFile);
   await recordStart(files, unit);
   try {
     const child = spawn(unit.binary, [], {

@@ -117,7 +117,8 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
 
   /** If `blocked` is set, a start that is waiting for the agent or was refused is reported as `conditionFailed`. */
   async function observeUnit(blocked?: string): Promise<ServiceState> {
-    const [atMs, before] = [clock.monotonicMs(), acts];
+    const atMs = clock.monotonicMs();
+    const before = acts;
     const shown = await systemctl.show(stateProperties);
     if (typeof shown === 'string') {
       observed = undefined;

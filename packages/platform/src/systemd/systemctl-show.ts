@@ -31,7 +31,8 @@ export function parseShow(text: string): ShownProperties {
     if (equals <= 0) {
       continue;
     }
-    const [key, value] = [line.slice(0, equals), line.slice(equals + 1)];
+    const key = line.slice(0, equals);
+    const value = line.slice(equals + 1);
     const before = properties.get(key);
     properties.set(key, before === undefined ? value : `${before}\n${value}`);
   }

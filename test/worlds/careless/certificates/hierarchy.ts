@@ -56,7 +56,8 @@ export async function createHierarchy(
   for (const [level, spec] of specs.entries())
     chain.unshift(await createCa(join(dir, String(level)), spec, chain[0]));
   const signing = chain[0]!;
-  const [cert, key] = [join(dir, 'chain'), join(dir, 'key')];
+  const cert = join(dir, 'chain');
+  const key = join(dir, 'key');
   writeFileSync(cert, delivery.encode(chain.map(({ pem }) => pem)));
   const { signerUsages, keyCommand } = delivery;
   const hasTraditionalFormat = /^(RSA|EC):/.test(signing.spec.key);

@@ -23,7 +23,8 @@ function segment(log: readonly number[], after: number, last: number, source = l
 
 async function run(segments: readonly Segment[], target: ReplayTarget) {
   const fed: number[] = [];
-  let [applied, batches] = [0, 0];
+  let applied = 0;
+  let batches = 0;
   const sink = {
     append: async (entries: readonly AppendedEntry[]) => {
       batches += 1;

@@ -72,7 +72,9 @@ export class Follower {
     const { launcher, program, directory } = options;
     await linuxFiles.removeTree(directory);
     await linuxFiles.makeDirectory(directory, { mode: 0o700 });
-    const [name, token, dataDir] = [replayMemberName, randomUUID(), temporaryDataDir(directory)];
+    const name = replayMemberName;
+    const token = randomUUID();
+    const dataDir = temporaryDataDir(directory);
     // Nothing listens on these ports, and no other program has a certificate that etcd would accept.
     const initialCluster = (await freeLoopbackPorts(3)).map((port, at) => ({
       name: at === 0 ? name : `${name}${at}`,

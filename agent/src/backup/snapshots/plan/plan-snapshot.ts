@@ -161,7 +161,8 @@ export function spaceShortage({
 function ranksBefore(a: Candidate, b: Candidate, { continuous }: SnapshotPolicy): boolean {
   // A leader that never took its turn could never prune its archived log.
   if (a.leads !== b.leads && !continuous) return b.leads;
-  const [ageA, ageB] = [a.ageMs ?? Number.POSITIVE_INFINITY, b.ageMs ?? Number.POSITIVE_INFINITY];
+  const ageA = a.ageMs ?? Number.POSITIVE_INFINITY;
+  const ageB = b.ageMs ?? Number.POSITIVE_INFINITY;
   return ageA === ageB ? a.node < b.node : ageA > ageB;
 }
 

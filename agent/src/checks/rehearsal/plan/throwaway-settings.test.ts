@@ -4,7 +4,8 @@ import { expect, test } from 'vitest';
 import { throwawayConf } from './throwaway-settings.js';
 
 function conf(edit: Partial<RehearsedSettings>): string {
-  const [client, peer] = [['https://192.0.2.1:2379'], ['https://192.0.2.1:2380']];
+  const client = ['https://192.0.2.1:2379'];
+  const peer = ['https://192.0.2.1:2380'];
   const tls = { certFile: '/run/r/cert', keyFile: '/run/r/key', trustedCaFile: '/run/r/ca' };
   return throwawayConf(
     {

@@ -25,7 +25,8 @@ export function throwawayConf(
   { clientPort, peerPort, ...own }: Isolation,
   version: EtcdVersion,
 ): string {
-  const [clientURLs, peerURLs] = [[`https://127.0.0.1:${clientPort}`], [`https://127.0.0.1:${peerPort}`]];
+  const clientURLs = [`https://127.0.0.1:${clientPort}`];
+  const peerURLs = [`https://127.0.0.1:${peerPort}`];
   const settings = {
     ...real,
     ...own,

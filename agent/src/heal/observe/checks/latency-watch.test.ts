@@ -31,7 +31,8 @@ type Conditions = Partial<typeof normal>;
 
 function member() {
   let now = normal;
-  let [nowMs, waitedMs] = [1_000, 0];
+  let nowMs = 1_000;
+  let waitedMs = 0;
   const calls = { vitals: 0, peers: 0 };
   const timing = () => ({ seconds: 0, count: 0 });
   const totals = { sync: timing(), commit: timing(), roundTrips: { [id(0)]: timing(), [id(1)]: timing() } };

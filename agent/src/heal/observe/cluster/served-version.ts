@@ -27,10 +27,8 @@ export class ServedVersion {
    */
   async objection({ cluster }: MemberSpec, wanted?: string): Promise<string | undefined> {
     const [version = '', clusterId] = (await this.read()).split(' ');
-    const [last, next] = [
-      parseEtcdVersion(version),
-      parseEtcdVersion(wanted ?? (await this.host.installedEtcd()) ?? ''),
-    ];
+    const last = parseEtcdVersion(version);
+    const next = parseEtcdVersion(wanted ?? (await this.host.installedEtcd()) ?? '');
     if (clusterId !== cluster.clusterId || last === undefined || next === undefined) return undefined;
     return skipsMinor(last, next)
       ? `etcd ${next.text} is ${wanted === undefined ? 'installed' : 'requested'}, but this node last ran etcd ${last.text}; minor versions cannot be skipped`

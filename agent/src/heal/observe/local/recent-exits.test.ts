@@ -64,7 +64,8 @@ const earlier = fatal('an earlier failure');
 
 /** Returns a function that appends to the log, advances the clock and observes the given exit. */
 function crashLoop() {
-  let [log, nowMs] = ['', 0];
+  let log = '';
+  let nowMs = 0;
   const exits = recentExitsOf({
     ...hostWith('', async () => new Uint8Array()),
     services: { logTail: async () => log },

@@ -79,7 +79,8 @@ function explain(
 ): { readonly cause: SlowCause; readonly evidence: string } {
   const because = (cause: SlowCause, evidence: string) => ({ cause, evidence: `; ${evidence}` });
   const whole = (name: FigureName) => Math.round(value(name));
-  const [used, wait] = [value('cpuUsed'), value('cpuWait')];
+  const used = value('cpuUsed');
+  const wait = value('cpuWait');
   if (whole('walBytesPerSecond') >= heavy.bytesPerSecond)
     return because('load', `clients write ${sizeText(whole('walBytesPerSecond'))}/s`);
   if (apparent !== 'disk' && whole('sentBytesPerSecond') >= heavy.bytesPerSecond)

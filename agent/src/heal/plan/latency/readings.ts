@@ -39,7 +39,8 @@ export interface Excess {
 /** Returns the current excess if it has lasted 30 s, and most of its readings are above the limit. */
 export function sustainedExcess(readings: Readings, limit: number, nowMs: number): Excess | undefined {
   const above: Reading[] = [];
-  let [below, belowInARow] = [0, 0];
+  let below = 0;
+  let belowInARow = 0;
   for (const reading of [...readings].reverse()) {
     const gapMs = (above[0]?.atMs ?? nowMs) - reading.atMs;
     const isSeparate = above.length > 0 && belowInARow > 0 && gapMs > gapMsMax;

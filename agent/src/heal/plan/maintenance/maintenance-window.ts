@@ -13,7 +13,8 @@ export function isWindowOpen(
   const local = timeZone === 'UTC' ? utcTime(wallMs) : zonedTime(wallMs, timeZone);
   if (local === undefined) return undefined;
   const opensOn = (day: number) => days.includes(weekdays.at(day)!);
-  const [opens, closes] = [minutesOf(from), minutesOf(to)];
+  const opens = minutesOf(from);
+  const closes = minutesOf(to);
   if (opens < closes) return opensOn(local.day) && opens <= local.minutes && local.minutes < closes;
   return (opensOn(local.day) && opens <= local.minutes) || (opensOn(local.day - 1) && local.minutes < closes);
 }

@@ -9,7 +9,8 @@ import {
 } from './rewrite-events.js';
 
 const hour = 3_600_000;
-const [conf, dropIn] = ['/etc/etcd/etcd.conf', '/etc/systemd/system/etcd.service.d/zz-etcd-agent.conf'];
+const conf = '/etc/etcd/etcd.conf';
+const dropIn = '/etc/systemd/system/etcd.service.d/zz-etcd-agent.conf';
 const running = { confDigest: undefined, authorities: [], dropIns: [dropIn], startedMs: 0 };
 const current: CurrentFiles = { since: new Date(76 * hour).toISOString(), unrestored: [], running };
 

@@ -10,7 +10,9 @@ const member = (answers: boolean, healthy: boolean): MemberState => ({
   why: '',
   memberId: undefined,
 });
-const [healthy, leaderless, silent] = [member(true, true), member(true, false), member(false, false)];
+const healthy = member(true, true);
+const leaderless = member(true, false);
+const silent = member(false, false);
 
 it.each([
   ['ok', [healthy, healthy, healthy]],

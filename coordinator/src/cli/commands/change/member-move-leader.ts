@@ -12,7 +12,8 @@ export async function memberMoveLeader(
   { node, ...flags }: Options<'member move-leader'>,
 ): Promise<View> {
   const { kind, plan, notes } = await runChange(context, moveLeaderChange(context, node), flags);
-  const [from, to] = [plan.from.node, plan.to.node];
+  const from = plan.from.node;
+  const to = plan.to.node;
   const document = {
     kind: 'MemberMoveLeader',
     outcome: from === to ? 'nothingToDo' : kind,

@@ -24,7 +24,8 @@ export function authChanges(before: KnownAuth, after: AuthSettings): string[] {
   const switched = after.enabled
     ? 'authentication is enabled, so clients without an etcd user are rejected'
     : 'authentication is disabled, so every client certificate can read and write all keys';
-  const [old, current] = [rolesByUser(before.users ?? after.users), rolesByUser(after.users)];
+  const old = rolesByUser(before.users ?? after.users);
+  const current = rolesByUser(after.users);
   const users = [...new Set([...old.keys(), ...current.keys()])].flatMap((name) => {
     if (name === 'root' || old.get(name) === current.get(name)) return [];
     if (!current.has(name)) return [`user ${name} is removed`];

@@ -17,6 +17,7 @@ export function pendingText({ settings, trust, program, etcd }: PendingRestart):
  * version.
  */
 export function isUpgrade({ etcd = '' }: Pick<PendingRestart, 'etcd'>, running = ''): boolean {
-  const [before, after] = [parseEtcdVersion(running), parseEtcdVersion(etcd)];
+  const before = parseEtcdVersion(running);
+  const after = parseEtcdVersion(etcd);
   return before !== undefined && after !== undefined && minorOf(before) !== minorOf(after);
 }

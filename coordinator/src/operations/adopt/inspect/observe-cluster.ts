@@ -180,10 +180,8 @@ async function observeEndpoint(
     orError(client.range(healthQuery)),
     text('/metrics'),
   ]).finally(() => client.close());
-  const [known, listed] = [
-    status instanceof EtcdError ? null : status,
-    list instanceof EtcdError ? null : list,
-  ];
+  const known = status instanceof EtcdError ? null : status;
+  const listed = list instanceof EtcdError ? null : list;
   // etcd confirms quorum before it checks permissions, so a denied read also proves health.
   const hasRead = !(read instanceof EtcdError) || read.kind === 'permissionDenied';
   const isHealthy = known?.isLearner ? known.leader !== 'none' : hasRead;

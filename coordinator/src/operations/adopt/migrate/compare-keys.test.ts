@@ -58,7 +58,9 @@ it('every page is compared, even if large values force smaller pages', async () 
   expect(await compare(keys, keys.slice(0, -1), 5)).toMatchObject({ keys: 300, differences: 1 });
 });
 
-const [plain, first, second] = [stored('a'), stored('b', { lease: '7' }), stored('c', { lease: '7' })];
+const plain = stored('a');
+const first = stored('b', { lease: '7' });
+const second = stored('c', { lease: '7' });
 
 it.each([
   ['an expired lease', '6', [plain], 'stopped'],

@@ -56,7 +56,8 @@ export async function compareKeys(
 
 /** Yields every key that exists in either store, in ascending order. */
 export async function* pairKeys(leftSpace: KeySpace, rightSpace: KeySpace): AsyncGenerator<KeyPair> {
-  const [lefts, rights] = [scan(leftSpace), scan(rightSpace)];
+  const lefts = scan(leftSpace);
+  const rights = scan(rightSpace);
   let left = (await lefts.next()).value;
   let right = (await rights.next()).value;
   while (left !== undefined || right !== undefined) {

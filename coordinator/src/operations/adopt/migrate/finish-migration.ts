@@ -54,7 +54,8 @@ export async function finishMigration(
   const comparison = await phase('Compare every key with the source', async (report) => {
     const found = await compare(source, target, migration, report).catch(async (error: unknown) => {
       if (!(error instanceof EtcdError)) throw error;
-      const [what, where] = ['cannot compare the keys', [error.message]];
+      const what = 'cannot compare the keys';
+      const where = [error.message];
       if (error.kind === 'compacted') throw await invalid(what, where);
       throw new Failure(
         { exit: 'failed', what, where, next: `${runAgainToResume} the migration` },

@@ -185,7 +185,8 @@ function withSecret<C extends SecretConfig>(
   return {
     ...change,
     rehearse(plan, observed) {
-      const [secret, { links }] = [secretOf(observed), observed.reached];
+      const secret = secretOf(observed);
+      const { links } = observed.reached;
       if (plan.kind !== 'live' || secret === undefined) return change.rehearse!(plan, observed);
       return rehearseSecret(applied, context, ownerOf(observed), plan, { observed: secret, links }).then(
         async (result) => {
@@ -287,7 +288,8 @@ async function clientWarnings(
   target: TopologyReading['topology'],
   { links }: Reached,
 ): Promise<string[]> {
-  const [before, after] = [topology.etcd.clientCertificates, target.etcd.clientCertificates];
+  const before = topology.etcd.clientCertificates;
+  const after = target.etcd.clientCertificates;
   const clients = before === after ? [] : await clientsOf(links, nodeAddresses);
   return clientCertificateWarnings(before, after, [...new Set(clients.map(({ address }) => address))]);
 }

@@ -101,7 +101,8 @@ async function observeNode(stateDir: string, node: string): Promise<Observed> {
  */
 function refuseIncompatibleEtcd(node: string, { etcd, pendingRestart }: NodeObservation): void {
   if (etcd.kind !== 'answering' || !etcd.healthy) return;
-  const [running, installed] = [parseEtcdVersion(etcd.version), parseEtcdVersion(pendingRestart?.etcd ?? '')];
+  const running = parseEtcdVersion(etcd.version);
+  const installed = parseEtcdVersion(pendingRestart?.etcd ?? '');
   if (running && installed && (isOlderMinor(installed, running) || skipsMinor(running, installed)))
     throw new Failure({
       exit: 'refused',

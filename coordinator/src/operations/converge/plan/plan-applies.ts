@@ -48,7 +48,8 @@ export function planAdditions(
   first: LivePlan,
   target: Topology,
 ): ApplyPlan {
-  const [record, live] = [facts.record!, facts.live!];
+  const record = facts.record!;
+  const live = facts.live!;
   const gone = facts.cluster.nodeAddresses
     .map(({ name }) => name)
     .filter((name) => !facts.target.nodes.some((node) => node.name === name));

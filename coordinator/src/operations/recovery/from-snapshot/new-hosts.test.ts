@@ -7,7 +7,8 @@ import { type OperationContext, restoreCommand, runOperation } from './run-opera
 
 test('a restore counts as being on new hosts, with no previous data, only if the cluster that it replaces never finished bootstrap', async () => {
   const { cluster, record } = await bootstrappedTestCluster();
-  const [ordinary, afterRebuild] = [randomUUID(), randomUUID()];
+  const ordinary = randomUUID();
+  const afterRebuild = randomUUID();
   await cluster.state.writeJson(record, recordFileBefore(ordinary));
   await cluster.state.writeJson({ ...record, completedAt: undefined }, recordFileBefore(afterRebuild));
   expect(await isOnNewHosts(cluster.state, ordinary)).toBe(false);

@@ -2,7 +2,8 @@ import { type Alarm, memberId } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';
 import { isFromSmallerQuota } from './quota-rules.js';
 
-const [known, unknown] = [memberId('a'.repeat(16)), memberId('b'.repeat(16))];
+const known = memberId('a'.repeat(16));
+const unknown = memberId('b'.repeat(16));
 const member = { node: 'a', endpoint: '', why: '', memberId: known, answers: true, healthy: true };
 
 it.each<[string, boolean, Alarm, number]>([

@@ -147,11 +147,9 @@ export async function issueMissing(
   const perNode = links.map(async (link): Promise<readonly IssuedNode[]> => {
     const installed = await readInstalledCertificates(link);
     if (installed?.client === undefined) return issue(cluster, [link], report);
-    const [etcd, peer, client] = [
-      rebundled(installed.etcd, etcdCa),
-      rebundled(installed.peer, peerCa),
-      rebundled(installed.client, etcdCa),
-    ];
+    const etcd = rebundled(installed.etcd, etcdCa);
+    const peer = rebundled(installed.peer, peerCa);
+    const client = rebundled(installed.client, etcdCa);
     if (etcd === undefined || peer === undefined || client === undefined)
       return issue(cluster, [link], report);
     const certificates = { etcdCa: etcdCa.trusted, etcd, peerCa: peerCa.trusted, peer, client };

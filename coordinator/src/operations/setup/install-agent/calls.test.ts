@@ -182,7 +182,9 @@ it.each([
 function installed(by: string, text: string, script = scripts.installScript) {
   const host = mkdtempSync(join(tmpdir(), 'install-script-'));
   try {
-    const [bin, uploadDir, asked] = [join(host, 'bin'), join(host, 'room'), join(host, 'asked')];
+    const bin = join(host, 'bin');
+    const uploadDir = join(host, 'room');
+    const asked = join(host, 'asked');
     for (const directory of [bin, uploadDir]) mkdirSync(directory);
     const program = (name: string, lines: string) =>
       writeFileSync(join(bin, name), `#!/bin/sh\n${lines}\n`, { mode: 0o755 });

@@ -73,7 +73,8 @@ export class KeyWriter {
       const putBytes = requestBytes(put.key.length, put.value.length);
       if (batch.length >= Math.min(this.pace.keys, limits.operations) || bytes + putBytes > bytesMax) {
         await this.write(batch);
-        [batch, bytes] = [[], 0];
+        batch = [];
+        bytes = 0;
       }
       batch.push(put);
       bytes += putBytes;

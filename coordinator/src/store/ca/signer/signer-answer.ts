@@ -61,7 +61,8 @@ export function checkSignedCertificate(
 }
 
 function issuerObjection(leaf: string, known: string): CertificateRejection {
-  const [issuer, current] = [certificateName(leaf, 'issuer'), certificateName(known)];
+  const issuer = certificateName(leaf, 'issuer');
+  const current = certificateName(known);
   const why = `it was issued by ${issuer === current ? 'another CA named ' : ''}${issuer}, not by the current signing CA ${current}`;
   return isIssuedBy(leaf, known)
     ? { kind: 'otherCa', why }

@@ -35,11 +35,9 @@ test('the template enables maintenance, and its example window is valid', () => 
 });
 
 test('adding, changing or removing the maintenance section does not change the etcd members', () => {
-  const [off, on, other] = [
-    read(threeNodes),
-    withSection('{}'),
-    withSection('{ window: { from: 22:00, to: 04:00 } }'),
-  ];
+  const off = read(threeNodes);
+  const on = withSection('{}');
+  const other = withSection('{ window: { from: 22:00, to: 04:00 } }');
   for (const changes of [differences(off, on), differences(on, other), differences(other, off)]) {
     expect(changes).not.toEqual([]);
     expect(changesMembers(changes)).toBe(false);

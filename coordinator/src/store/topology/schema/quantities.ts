@@ -49,7 +49,8 @@ export function milliseconds(limits: Limits) {
 
 /** A duration that requires a unit. Yields the text as written. */
 export function duration({ min, max = Number.MAX_SAFE_INTEGER, example }: Limits) {
-  const [least, most] = [durationText(min), durationText(max)];
+  const least = durationText(min);
+  const most = durationText(max);
   // Unlike z.string(), z.custom() keeps its message for a value of another type, such as a number without a unit.
   return z
     .custom<string>((text) => typeof text === 'string' && durationPattern.test(text), {

@@ -22,7 +22,8 @@ function storeOf(keys: readonly Buffer[], tooLargeFrom = Number.POSITIVE_INFINIT
   const store = { sorted, looked: 0, calls: 0 };
   /** The number of keys that sort before `key`. */
   const position = (key: Uint8Array) => {
-    let [low, high] = [0, sorted.length];
+    let low = 0;
+    let high = sorted.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (Buffer.compare(sorted[middle]!, key) < 0) low = middle + 1;
@@ -31,7 +32,8 @@ function storeOf(keys: readonly Buffer[], tooLargeFrom = Number.POSITIVE_INFINIT
     return low;
   };
   const page: KeyClient['page'] = async (range, limit) => {
-    const [from, end] = [position(range.from), range.end === 'toLast' ? sorted.length : position(range.end)];
+    const from = position(range.from);
+    const end = range.end === 'toLast' ? sorted.length : position(range.end);
     const count = Math.max(0, end - from);
     store.looked += count;
     store.calls += 1;

@@ -90,7 +90,8 @@ function nextStride(
   limit: number,
 ): Stride | undefined {
   const { keys, count } = page;
-  const [first, last] = [keys[0]?.key, keys.at(-1)?.key];
+  const first = keys[0]?.key;
+  const last = keys.at(-1)?.key;
   const isFull = keys.length === limit || count > keys.length;
   if (first !== undefined && last !== undefined && (isFull || former === undefined)) {
     const wasTooWide = former !== undefined && count > pagesMax * limit;

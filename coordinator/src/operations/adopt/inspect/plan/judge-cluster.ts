@@ -89,7 +89,8 @@ function* health({ endpoints }: Facts, member: MatchedMember): Generator<Finding
   const local = clientURLs.filter(isLocalOnly);
   if (local.length > 0 && !peerURLs.every(isLocalOnly))
     yield finding('localUrlAdvertised', label, `advertises ${local.join(', ')}`);
-  const [bytes, quota] = [endpoint?.status?.dbSizeBytes, endpoint?.quotaBytes];
+  const bytes = endpoint?.status?.dbSizeBytes;
+  const quota = endpoint?.quotaBytes;
   if (bytes && quota && bytes >= quotaWarningRatio * quota)
     yield finding('databaseNearQuota', label, `the database uses ${sizeText(bytes)} of ${sizeText(quota)}`);
 }

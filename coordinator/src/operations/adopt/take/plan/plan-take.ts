@@ -170,7 +170,8 @@ function isKept(name: string, value: string | null, next: RehearsedSettings): bo
 }
 
 function covers(listener: string, url: string): boolean {
-  const [own, wanted] = [addressOf(listener), addressOf(url.replace('//localhost:', '//127.0.0.1:'))];
+  const own = addressOf(listener);
+  const wanted = addressOf(url.replace('//localhost:', '//127.0.0.1:'));
   if (own === undefined || wanted === undefined || listener.split(':')[0] !== url.split(':')[0]) return false;
   return (
     authorityOf(listener) === authorityOf(url) ||

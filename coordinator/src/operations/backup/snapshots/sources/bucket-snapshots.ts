@@ -108,7 +108,8 @@ export async function bucketOverview(
   try {
     const { snapshots, destination, open } = await listBucket(cluster, { credentialsFile, limits });
     const { readDescription } = await import('@etcd-agent/offsite');
-    const [bucket, ours] = [open(limits), await clusterIdentity(cluster)];
+    const bucket = open(limits);
+    const ours = await clusterIdentity(cluster);
     const described = snapshots.slice(0, describedMax).map(async (snapshot): Promise<ListedSnapshot> => {
       const description = await readDescription(bucket, ours.name, snapshot.name).catch((error: unknown) => {
         if (isOffsiteError(error)) return null;

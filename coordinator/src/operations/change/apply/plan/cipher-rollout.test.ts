@@ -3,7 +3,8 @@ import { parseTopology } from '../../../../store/topology/read.js';
 import { tuningOf } from '../../../../store/topology/schema/etcd-settings.js';
 import { refuseDisjointSuites } from './cipher-rollout.js';
 
-const [a, b] = ['TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256', 'TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384'];
+const a = 'TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256';
+const b = 'TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384';
 
 /** The ECDSA suite satisfies HTTP/2, but members with RSA keys cannot negotiate it. */
 function topology(...suites: string[]) {

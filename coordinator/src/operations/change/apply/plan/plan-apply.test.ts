@@ -114,7 +114,8 @@ function plan(
   }
 }
 
-const [three, five] = [topologyOf(3), topologyOf(5)];
+const three = topologyOf(3);
+const five = topologyOf(5);
 const all = ['n0', 'n1', 'n2'];
 
 it('a lost member spec is sent again before any member restarts', () => {
@@ -154,7 +155,8 @@ it.each([false, true])(
 );
 
 it('the address of an enrolled node can be corrected without a restart until the node has joined', () => {
-  const [four, corrected] = [topologyOf(4), topologyOf(4, '', [3])];
+  const four = topologyOf(4);
+  const corrected = topologyOf(4, '', [3]);
   const waiting = {
     down: ['n3'],
     record: { replaces: [{ node: 'n3', memberId: 'n3' as MemberId }] },
@@ -211,7 +213,8 @@ it('reapplying the previous file restarts only the members that an unfinished ap
 });
 
 it('if the coordinator cannot reach members that their agents report as running, setting and address changes are refused', () => {
-  const [tuned, moved] = [topologyOf(3, 'snapshotCount: 5000'), topologyOf(3, '', [0, 1, 2])];
+  const tuned = topologyOf(3, 'snapshotCount: 5000');
+  const moved = topologyOf(3, '', [0, 1, 2]);
   expect(plan(three, moved, { down: all })).toMatchObject({ kind: 'readdress' });
   for (const target of [tuned, moved])
     expect(plan(three, target, { down: all, agent: { isDown: false } })).toMatchObject({ exit: 'refused' });

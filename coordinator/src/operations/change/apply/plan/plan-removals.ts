@@ -27,7 +27,8 @@ export function planRemovals(
   if (members.length === 0) return { removeFirst: [], removeLast: [], leaving: [] };
   const healthy = state.members.filter((member) => member.healthy);
   const serves = ({ name }: NodeAddress) => healthy.some(({ node }) => node === name);
-  const [down, serving] = [members.filter((node) => !serves(node)), members.filter(serves)];
+  const down = members.filter((node) => !serves(node));
+  const serving = members.filter(serves);
   const now = isJoining ? down : [...down, ...serving];
   const unhealthy = state.members
     .filter((member) => !member.healthy)

@@ -224,7 +224,8 @@ function logEnd({ lastTerm: term, lastIndex: index }: Survivor) {
 }
 
 export function compareNumbers(a: string, b: string): number {
-  const [left, right] = [BigInt(a), BigInt(b)];
+  const left = BigInt(a);
+  const right = BigInt(b);
   return left === right ? 0 : left < right ? -1 : 1;
 }
 

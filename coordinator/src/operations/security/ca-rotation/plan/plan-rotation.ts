@@ -111,7 +111,8 @@ export function rejectedMonitors({ record, stages }: RotationPlan, monitors: rea
 
 /** Returns a one-sentence description of each planned rotation stage. */
 export function rotationSteps({ record, stages }: RotationPlan, nodes: readonly string[]): string[] {
-  const [names, all] = [authoritiesOf(record).join(', '), nodes.join(', ')];
+  const names = authoritiesOf(record).join(', ');
+  const all = nodes.join(', ');
   const restart = `restart ${all}, one at a time, to trust`;
   const keys = record.stolen
     ? "; replace the coordinator's and the operator's keys, and revoke the operator's previous certificates"

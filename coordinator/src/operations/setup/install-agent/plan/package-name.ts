@@ -32,7 +32,8 @@ function machineOf(architecture: string): string | undefined {
  * The ordering matches dpkg and rpm for the version formats that our packages use.
  */
 export function compareVersions(a: string, b: string): number {
-  const [left, right] = [partsOf(a), partsOf(b)];
+  const left = partsOf(a);
+  const right = partsOf(b);
   for (let at = 0; at < Math.max(left.length, right.length); at += 1) {
     const difference = compareParts(left[at], right[at]);
     if (difference !== 0) return difference;
@@ -55,7 +56,8 @@ function compareParts(a: string | undefined, b: string | undefined): number {
   if (b === '~') return 1;
   if (a === undefined) return -1;
   if (b === undefined) return 1;
-  const [isNumber, isOtherNumber] = [/^\d/.test(a), /^\d/.test(b)];
+  const isNumber = /^\d/.test(a);
+  const isOtherNumber = /^\d/.test(b);
   if (isNumber && isOtherNumber) return Number(a) - Number(b);
   if (isNumber !== isOtherNumber) return isNumber ? 1 : -1;
   return a < b ? -1 : 1;

@@ -60,11 +60,9 @@ const endpoint = (name: string, health: 'healthy' | 'unhealthy', leader: string)
 });
 
 it('reads prefer a healthy follower, then the leader, then the member that just failed', () => {
-  const [a, b, c] = [
-    endpoint('a', 'healthy', 'a'),
-    endpoint('b', 'healthy', 'a'),
-    endpoint('c', 'healthy', 'a'),
-  ];
+  const a = endpoint('a', 'healthy', 'a');
+  const b = endpoint('b', 'healthy', 'a');
+  const c = endpoint('c', 'healthy', 'a');
   const down = endpoint('d', 'unhealthy', 'a');
   expect(pickFollower({ endpoints: [down, a, b, c] }, undefined)?.name).toBe('b');
   expect(pickFollower({ endpoints: [a, b, c] }, 'b')?.name).toBe('c');
