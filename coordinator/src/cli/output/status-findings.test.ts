@@ -60,3 +60,9 @@ test('every prioritized check runs, and no two checks write the same JSON field'
   const fields = clusterStatus(statusFactsOf()).findings.flatMap(({ json = {} }) => Object.keys(json));
   expect(fields).toEqual([...new Set(fields)]);
 });
+
+test('an adoption that was interrupted before its first node is reported as partial', () => {
+  const record = { ...statusFactsOf().record!, adoption: { stage: 'taking', taken: [] } as never };
+  const status = statusWith({}, { record, wanted: [], observed: { endpoints: [], members: undefined } });
+  expect(statusPage(status)).toContain('partly adopted: 0 of');
+});

@@ -50,7 +50,8 @@ export function clusterSummary(facts: StatusFacts): ClusterSummary {
   const endpoints = observed?.endpoints ?? [];
   const reports = agents.reports.filter(({ node }) => isDesired(node, facts));
   const members = observedMembers(facts);
-  const quorum = countVoters(wanted.length, members);
+  // An adoption begins with no node taken.
+  const quorum = countVoters(wanted.length || cluster.nodeAddresses.length, members);
   const waits = agents.reports.flatMap(({ observation }) => observation.waiting);
   const alarms = observed === undefined ? [] : alarmRows(endpoints, waits, members);
   const commits = endpoints.some((each) => each.commits);
